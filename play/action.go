@@ -2,28 +2,27 @@ package play
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/picture"
-	"quorumlab/node"
 	"quorumlab/sim"
 )
 
-// Action is something that the user can do to a run in the player, such as crashing a server. Each
+// action is something that the user can do to a run in the player, such as crashing a server. Each
 // action injects a fault at the current time.
-type Action struct {
-	Kind   string  `json:"kind"`
-	Label  string  `json:"label"`
-	Target string  `json:"target"` // "server", "link", "client", "message" or "cluster"
-	Fields []Field `json:"fields"`
+type action struct {
+	Kind   string        `json:"kind"`
+	Label  string        `json:"label"`
+	Target string        `json:"target"` // "server", "link", "client", "message" or "cluster"
+	Fields []actionField `json:"fields"`
 
 	fault func(o operands) sim.Fault
 }
 
-// Field is a parameter of an [Action] that the user can edit.
-type Field struct {
+// actionField is a parameter of an action that the user can edit.
+type actionField struct {
 	Name  string `json:"name"`
 	Label string `json:"label"`
 	Type  string `json:"type"` // always "duration"
@@ -46,38 +45,40 @@ type operands struct {
 func (o operands) untilEnd() sim.Span { return sim.Between(o.at, 0) }
 
 // durationField returns the fields for an action whose only parameter is a duration.
-func durationField(label, value string) []Field { return []Field{{"by", label, "duration", value}} }
+func durationField(label, value string) []actionField {
+	return []actionField{{"by", label, "duration", value}}
+}
 
 // wipeDuration is how long a server stays down when its disk is wiped.
 const wipeDuration = 500 * time.Millisecond
 
-var actions = []Action{
-	{"ask", "Send it a request", "server", []Field{}, func(o operands) sim.Fault {
-		return sim.Request{Instant: sim.At(o.at), From: sim.Machine(firstClient), To: o.side}
+var actions = []action{
+	{"ask", "Send it a request", "server", []actionField{}, func(o operands) sim.Fault {
+		return sim.Request{Instant: sim.At(o.at), From: sim.Machine(recording.FirstClient), To: o.side}
 	}},
-	{"crash", "Crash", "server", []Field{}, func(o operands) sim.Fault { return sim.Crash{Span: o.untilEnd(), Target: o.side} }},
-	{"pause", "Pause", "server", []Field{}, func(o operands) sim.Fault { return sim.Pause{Span: o.untilEnd(), Target: o.side} }},
-	{"restart", "Restart", "server", []Field{}, func(o operands) sim.Fault { return o.recovery(sim.PartPower) }},
-	{"wipe", "Wipe its disk", "server", []Field{}, func(o operands) sim.Fault {
+	{"crash", "Crash", "server", []actionField{}, func(o operands) sim.Fault { return sim.Crash{Span: o.untilEnd(), Target: o.side} }},
+	{"pause", "Pause", "server", []actionField{}, func(o operands) sim.Fault { return sim.Pause{Span: o.untilEnd(), Target: o.side} }},
+	{"restart", "Restart", "server", []actionField{}, func(o operands) sim.Fault { return o.recovery(sim.PartPower) }},
+	{"wipe", "Wipe its disk", "server", []actionField{}, func(o operands) sim.Fault {
 		return sim.Wipe{Span: sim.Between(o.at, o.at+wipeDuration), Target: o.side}
 	}},
-	{"isolate", "Isolate", "server", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
-	{"reconnect", "Reconnect", "server", []Field{}, func(o operands) sim.Fault { return o.recovery(sim.PartLinks) }},
-	{"expire", "Expire its next timer", "server", []Field{}, func(o operands) sim.Fault {
+	{"isolate", "Isolate", "server", []actionField{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
+	{"reconnect", "Reconnect", "server", []actionField{}, func(o operands) sim.Fault { return o.recovery(sim.PartLinks) }},
+	{"expire", "Expire its next timer", "server", []actionField{}, func(o operands) sim.Fault {
 		return sim.Expiry{Instant: sim.At(o.at), Target: o.side}
 	}},
 	{"slow-disk", "Slow down its disk", "server", durationField("Extra time per sync", "50ms"), func(o operands) sim.Fault {
 		return sim.SlowDisk{Span: o.untilEnd(), Target: o.side, PerSync: sim.Constant(o.by)}
 	}},
-	{"full-disk", "Fill its disk", "server", []Field{}, func(o operands) sim.Fault { return sim.FullDisk{Span: o.untilEnd(), Target: o.side} }},
-	{"disk-errors", "Fail its disk", "server", []Field{}, func(o operands) sim.Fault {
+	{"full-disk", "Fill its disk", "server", []actionField{}, func(o operands) sim.Fault { return sim.FullDisk{Span: o.untilEnd(), Target: o.side} }},
+	{"disk-errors", "Fail its disk", "server", []actionField{}, func(o operands) sim.Fault {
 		return sim.DiskErrors{Span: o.untilEnd(), Target: o.side, Write: 1, Sync: 1}
 	}},
-	{"repair-disk", "Repair its disk", "server", []Field{}, func(o operands) sim.Fault { return o.recovery(sim.PartDisk) }},
+	{"repair-disk", "Repair its disk", "server", []actionField{}, func(o operands) sim.Fault { return o.recovery(sim.PartDisk) }},
 	{"clock-jump", "Shift its clock", "server", durationField("By", "1s"), func(o operands) sim.Fault {
 		return sim.ClockJump{Instant: sim.At(o.at), Target: o.side, By: sim.Duration(o.by)}
 	}},
-	{"cut", "Cut", "link", []Field{}, func(o operands) sim.Fault {
+	{"cut", "Cut", "link", []actionField{}, func(o operands) sim.Fault {
 		cut := sim.Partition{Span: o.untilEnd(), Side: o.side, Other: o.peer}
 		if o.oneWay {
 			cut.Direction = sim.Outward
@@ -87,20 +88,20 @@ var actions = []Action{
 	{"slow", "Slow down", "link", durationField("Extra delay per message", "50ms"), func(o operands) sim.Fault {
 		return sim.Filter{Span: o.untilEnd(), From: o.from, To: o.to, Delay: sim.Constant(o.by)}
 	}},
-	{"heal", "Heal", "link", []Field{}, func(o operands) sim.Fault {
+	{"heal", "Heal", "link", []actionField{}, func(o operands) sim.Fault {
 		return sim.Recovery{Instant: sim.At(o.at), Target: o.from, Of: sim.PartLinks, To: o.to}
 	}},
-	{"request", "Send a request", "client", []Field{}, func(o operands) sim.Fault {
+	{"request", "Send a request", "client", []actionField{}, func(o operands) sim.Fault {
 		if o.requests {
 			return sim.Request{Instant: sim.At(o.at), From: o.side}
 		}
 		return sim.Expiry{Instant: sim.At(o.at), Target: o.side}
 	}},
-	{"drop", "Drop the message", "message", []Field{}, func(o operands) sim.Fault {
+	{"drop", "Drop the message", "message", []actionField{}, func(o operands) sim.Fault {
 		return sim.Drop{Instant: sim.At(o.at), From: o.side, To: o.peer, Nth: o.nth}
 	}},
-	{"split", "Partition the network", "cluster", []Field{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
-	{"heal-all", "Heal the network", "cluster", []Field{}, func(o operands) sim.Fault {
+	{"split", "Partition the network", "cluster", []actionField{}, func(o operands) sim.Fault { return sim.Partition{Span: o.untilEnd(), Side: o.side} }},
+	{"heal-all", "Heal the network", "cluster", []actionField{}, func(o operands) sim.Fault {
 		return sim.Recovery{Instant: sim.At(o.at), Target: sim.All, Of: sim.PartLinks}
 	}},
 }
@@ -126,31 +127,31 @@ type request struct {
 	Target sim.Target `json:"target"`
 }
 
-// fault converts an action request to a fault that starts just after time at.
-func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
+// faultOf converts an action request to a fault that starts just after time at.
+func faultOf(r *recording.Run, q request, at time.Duration) (sim.Fault, error) {
 	if len(q.Do) > 0 {
-		f := picture.Fault(r.timeAfter(at), q.Target, q.Do)
+		f := picture.Fault(r.TimeAfter(at), q.Target, q.Do)
 		return f, sim.Schedule{f}.Validate()
 	}
-	i := slices.IndexFunc(actions, func(a Action) bool { return a.Kind == q.Kind })
+	i := slices.IndexFunc(actions, func(a action) bool { return a.Kind == q.Kind })
 	if i < 0 {
 		return nil, fmt.Errorf("action: kind: unknown action %q", q.Kind)
 	}
 	a := actions[i]
-	o := operands{at: r.timeAfter(at), oneWay: q.OneWay, nth: q.Nth, requests: r.Requests}
+	o := operands{at: r.TimeAfter(at), oneWay: q.OneWay, nth: q.Nth, requests: r.Requests}
 	var err error
-	if o.side, err = r.target(q.Server); err != nil {
+	if o.side, err = r.Target(q.Server); err != nil {
 		return nil, fmt.Errorf("action: server: %w", err)
 	}
 	for _, server := range q.With {
-		other, err := r.target(server)
+		other, err := r.Target(server)
 		if err != nil {
 			return nil, fmt.Errorf("action: with: %w", err)
 		}
 		o.side += "+" + other
 	}
 	if a.Target == "link" || a.Target == "message" {
-		if o.peer, err = r.target(q.Peer); err == nil && q.Peer == q.Server {
+		if o.peer, err = r.Target(q.Peer); err == nil && q.Peer == q.Server {
 			err = fmt.Errorf("%s has no link to itself", o.peer)
 		}
 		if err != nil {
@@ -171,32 +172,4 @@ func (r *Run) fault(q request, at time.Duration) (sim.Fault, error) {
 	}
 	fault := a.fault(o)
 	return fault, sim.Schedule{fault}.Validate()
-}
-
-// target converts a machine index, as used by the page, to a fault target.
-func (r *Run) target(machine int) (sim.Target, error) {
-	switch servers := len(r.Servers); {
-	case machine >= 0 && machine < servers:
-		return sim.Machine(node.ID(machine + 1)), nil
-	case machine >= servers && machine < servers+len(r.Clients):
-		return sim.Machine(firstClient + node.ID(machine-servers)), nil
-	}
-	return "", fmt.Errorf("there is no machine %d", machine)
-}
-
-// timeAfter returns a time that is later than at and, if possible, earlier than the next event. It
-// prefers round values, to keep links short. The time is capped at the scenario's duration, because
-// the clients stop then.
-func (r *Run) timeAfter(at time.Duration) time.Duration {
-	at = max(0, min(at, r.result.Scenario.Duration-1))
-	next := time.Duration(math.MaxInt64)
-	if i := r.eventAt(at); i < r.Events {
-		next = r.times[i]
-	}
-	for unit := time.Millisecond; unit > 1; unit /= 10 {
-		if t := (at/unit + 1) * unit; t < next {
-			return t
-		}
-	}
-	return at + 1
 }

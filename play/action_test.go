@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/testflags"
 	_ "quorumlab/internal/testing/testgc"
 	"quorumlab/lab"
@@ -42,7 +43,7 @@ func checkEarlierEventsUnchanged(t *testing.T, inAll bool) {
 	var e Engine
 	links := []string{"steady/raft/7?v=5", "swarm/raft/3?v=5", "swarm/paxos/4?v=5", "queue-steady/raft/1?v=5", "duels/synod/2?v=5"}
 	for number, link := range links {
-		before := call[Recording](t, &e, "run", map[string]string{"link": link})
+		before := call[recording.Recording](t, &e, "run", map[string]string{"link": link})
 		for i, a := range actions {
 			if i%len(links) != number && !inAll {
 				continue
@@ -53,20 +54,21 @@ func checkEarlierEventsUnchanged(t *testing.T, inAll bool) {
 				q.Server = len(before.Servers)
 			}
 			past := (&e).kept(t, link)
-			after := call[Recording](t, &e, "act", actArguments{link, at, q})
+			after := call[recording.Recording](t, &e, "act", actArguments{link, at, q})
 			now := (&e).kept(t, after.Link)
 			same := 0
-			for same < len(past.closeUp.Events) && same < len(now.closeUp.Events) && past.closeUp.Events[same].String() == now.closeUp.Events[same].String() {
+			for same < len(past.CloseUp.Events) && same < len(now.CloseUp.Events) && past.CloseUp.Events[same].String() == now.CloseUp.Events[same].String() {
 				same++
 			}
-			require.GreaterOrEqual(t, uint64(same), past.eventAt(min(at, past.result.Scenario.Duration-1)), "%s: %s at %v", link, a.Kind, at)
-			assert.True(t, strings.HasPrefix(now.event(same).Text, "begins: "), "%s: %s at %v: %v", link, a.Kind, at, now.event(same))
+			require.GreaterOrEqual(t, uint64(same), past.EventAt(min(at, past.Result.Scenario.Duration-1)), "%s: %s at %v", link, a.Kind, at)
+			first := now.Detail(uint64(same+1), uint64(same+1)).Events[0]
+			assert.True(t, strings.HasPrefix(first.Text, "begins: "), "%s: %s at %v: %v", link, a.Kind, at, first)
 		}
 	}
 }
 
-func (e *Engine) kept(t *testing.T, link string) *Run {
-	l, err := ParseLink(link)
+func (e *Engine) kept(t *testing.T, link string) *recording.Run {
+	l, err := recording.ParseLink(link)
 	require.NoError(t, err)
 	cached, err := e.run(l)
 	require.NoError(t, err)
@@ -77,8 +79,8 @@ func TestSavedFilesReproduceRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	for _, link := range []string{"leader-crash/raft/7?v=5", "swarm/raft/3?v=5", "swarm/paxos/4?v=5"} {
-		r := call[Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
-		r = call[Recording](t, &e, "act", actArguments{r.Link, 1500 * time.Millisecond, request{Kind: "restart", Server: 1}})
+		r := call[recording.Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
+		r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 1500 * time.Millisecond, request{Kind: "restart", Server: 1}})
 		s, err := lab.ByName(r.Scenario)
 		require.NoError(t, err)
 		p, err := lab.ProtocolByName(r.Protocol)
@@ -88,7 +90,7 @@ func TestSavedFilesReproduceRun(t *testing.T) {
 
 		dir := t.TempDir()
 		write := func(as string) string {
-			saved := call[Saved](t, &e, "save", map[string]string{"link": r.Link, "as": as})
+			saved := call[savedFile](t, &e, "save", map[string]string{"link": r.Link, "as": as})
 			path := filepath.Join(dir, saved.Name)
 			require.NoError(t, os.WriteFile(path, []byte(saved.Text), 0o644))
 			return path
@@ -107,9 +109,9 @@ func TestRestartActionEndsCrashFault(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	const link = "steady/raft/1?v=5"
-	r := call[Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
-	r = call[Recording](t, &e, "act", actArguments{r.Link, 2 * time.Second, request{Kind: "restart", Server: 1}})
-	up := func(r Recording) (changes []string) {
+	r := call[recording.Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
+	r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 2 * time.Second, request{Kind: "restart", Server: 1}})
+	up := func(r recording.Recording) (changes []string) {
 		for _, turn := range r.Roles[1] {
 			if last := len(changes) - 1; last < 0 || changes[last] != fmt.Sprint(turn.Up) {
 				changes = append(changes, fmt.Sprint(turn.Up))
@@ -120,9 +122,9 @@ func TestRestartActionEndsCrashFault(t *testing.T) {
 	assert.Equal(t, []string{"true", "false", "true"}, up(r))
 	assert.Equal(t, "ok", r.Verdict)
 	require.Len(t, r.Faults, 2)
-	r = call[Recording](t, &e, "remove", map[string]any{"link": r.Link, "index": 2})
+	r = call[recording.Recording](t, &e, "remove", map[string]any{"link": r.Link, "index": 2})
 	assert.Equal(t, []string{"true", "false"}, up(r))
-	r = call[Recording](t, &e, "remove", map[string]any{"link": r.Link, "index": 1})
+	r = call[recording.Recording](t, &e, "remove", map[string]any{"link": r.Link, "index": 1})
 	assert.Equal(t, link, strings.Split(r.Link, "&")[0])
 	assert.Empty(t, r.Faults)
 	_, err := e.Call("remove", []byte(`{"link":"leader-crash/raft/7?v=5","index":1}`))
@@ -132,9 +134,9 @@ func TestRestartActionEndsCrashFault(t *testing.T) {
 func TestRecordedFaultsListAffectedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1?v=5", time.Second, request{Kind: "cut", Server: 1, Peer: 2, OneWay: true}})
+	r := call[recording.Recording](t, &e, "act", actArguments{"steady/raft/1?v=5", time.Second, request{Kind: "cut", Server: 1, Peer: 2, OneWay: true}})
 	assert.Equal(t, [][2]int{{1, 2}}, r.Faults[0].Links)
-	r = call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=5&faults=partition,start=1s,end=2s,side=S1+S2+S3+S4"})
+	r = call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=5&faults=partition,start=1s,end=2s,side=S1+S2+S3+S4"})
 	assert.Equal(t, [][2]int{{0, 4}, {1, 4}, {2, 4}, {3, 4}, {4, 0}, {4, 1}, {4, 2}, {4, 3}}, r.Faults[0].Links)
 }
 
@@ -146,7 +148,7 @@ func TestOnlyCutLinksAreDrawnAsPartitions(t *testing.T) {
 		"partition,side=S4": true, "slow-network,target=S4,latency=25ms": false, "echo,probability=0.1,delay=25ms": false,
 	} {
 		var e Engine
-		r := call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=5&faults=" + fault + ",start=1s,end=2s"})
+		r := call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=5&faults=" + fault + ",start=1s,end=2s"})
 		assert.NotEmpty(t, r.Faults[0].Links, fault)
 		assert.Equal(t, isWall, !r.Faults[0].ByType, fault)
 	}
@@ -155,11 +157,11 @@ func TestOnlyCutLinksAreDrawnAsPartitions(t *testing.T) {
 func TestRecordedRecoveryListsRepairedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[Recording](t, &e, "act", actArguments{"steady/raft/1?v=5", time.Second, request{Kind: "cut", Server: 1, Peer: 2}})
-	r = call[Recording](t, &e, "act", actArguments{r.Link, 2 * time.Second, request{Kind: "heal", Server: 2, Peer: 1, OneWay: true}})
+	r := call[recording.Recording](t, &e, "act", actArguments{"steady/raft/1?v=5", time.Second, request{Kind: "cut", Server: 1, Peer: 2}})
+	r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 2 * time.Second, request{Kind: "heal", Server: 2, Peer: 1, OneWay: true}})
 	assert.Equal(t, sim.PartLinks, r.Faults[1].Repairs)
 	assert.Equal(t, [][2]int{{2, 1}}, r.Faults[1].Links)
-	r = call[Recording](t, &e, "act", actArguments{r.Link, 3 * time.Second, request{Kind: "reconnect", Server: 1}})
+	r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 3 * time.Second, request{Kind: "reconnect", Server: 1}})
 	assert.Len(t, r.Faults[2].Links, 8)
 }
 
@@ -168,7 +170,7 @@ func TestPlayground(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range []string{"raft", "paxos"} {
 		var e Engine
-		r := call[Recording](t, &e, "run", map[string]string{"link": "playground/" + protocol + "/1?v=5"})
+		r := call[recording.Recording](t, &e, "run", map[string]string{"link": "playground/" + protocol + "/1?v=5"})
 		require.Equal(t, "ok", r.Verdict, r.Failure)
 		assert.Less(t, r.Events, uint64(10_000))
 		ask := request{Kind: "request", Server: len(r.Servers)}
@@ -179,12 +181,12 @@ func TestPlayground(t *testing.T) {
 			}
 		}
 		for i := range 4 {
-			r = call[Recording](t, &e, "act", actArguments{r.Link, time.Duration(i+1) * time.Second, ask})
+			r = call[recording.Recording](t, &e, "act", actArguments{r.Link, time.Duration(i+1) * time.Second, ask})
 		}
-		r = call[Recording](t, &e, "act", actArguments{r.Link, 5 * time.Second, request{Kind: "crash", Server: leader}})
-		r = call[Recording](t, &e, "act", actArguments{r.Link, 7 * time.Second, ask})
+		r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 5 * time.Second, request{Kind: "crash", Server: leader}})
+		r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 7 * time.Second, ask})
 		require.Equal(t, "ok", r.Verdict, r.Failure)
-		d := call[Detail](t, &e, "detail", map[string]any{"link": r.Link, "first": r.Events, "last": r.Events})
+		d := call[recording.Detail](t, &e, "detail", map[string]any{"link": r.Link, "first": r.Events, "last": r.Events})
 		require.Len(t, d.Operations, 5)
 		for _, o := range d.Operations {
 			assert.Equal(t, "ok", o.Outcome)
@@ -203,7 +205,7 @@ func TestPlayground(t *testing.T) {
 func TestRecordedPartitionIncludesLinksOfLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=5&faults=partition,start=1s,end=2s,side=leader"})
+	r := call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=5&faults=partition,start=1s,end=2s,side=leader"})
 	leader := -1
 	for server, turns := range r.Roles {
 		for _, turn := range turns {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
 	"quorumlab/scenarios/mqjudge"
 )
@@ -66,7 +67,7 @@ func handleBacklog(name string, input []byte) (any, error) {
 // backlogOf runs the scenario that a link identifies and summarises its backlog. It ignores the
 // final phase of the run, in which the consumers drain the queue.
 func backlogOf(link string) (*backlog, error) {
-	l, err := ParseLink(link)
+	l, err := recording.ParseLink(link)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +104,7 @@ func backlogOf(link string) (*backlog, error) {
 
 // queueLimit returns the value of the queue-limit setting in a valid link, or zero if it is not
 // set.
-func queueLimit(l Link) (limit int) {
+func queueLimit(l recording.Link) (limit int) {
 	for _, setting := range l.Set {
 		if name, value, _ := strings.Cut(setting, "="); strings.TrimSpace(name) == "queue-limit" {
 			limit, _ = strconv.Atoi(strings.TrimSpace(value))

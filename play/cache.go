@@ -4,14 +4,15 @@ import (
 	"math"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
 )
 
 // cachedRun is a run in the engine's cache. It may be only partly recorded.
 type cachedRun struct {
-	link Link // the run's link, without a position
+	link recording.Link // the run's link, without a position
 	tape *lab.Tape
-	run  *Run // cached result of describe, or nil
+	run  *recording.Run // cached result of describe, or nil
 }
 
 // maxCachedRuns is the size of the run cache. It allows for the run on screen, a second run for
@@ -24,26 +25,26 @@ const eventsAfterPosition = 2000
 
 // describe returns a Run for the events recorded so far, reusing the previous result if nothing has
 // changed.
-func (c *cachedRun) describe() *Run {
+func (c *cachedRun) describe() *recording.Run {
 	now := c.tape.Now()
 	if c.tape.Over() {
 		now = 0
 	}
-	if c.run == nil || c.run.Recorded != now || len(c.run.times) != len(c.tape.Events) {
-		c.run = newRun(c.tape.Result(), c.tape.CloseUp, len(c.link.Faults))
+	if c.run == nil || c.run.Recorded != now || c.run.Events != uint64(len(c.tape.Events)) {
+		c.run = recording.NewRun(c.tape.Result(), c.tape.CloseUp, len(c.link.Faults))
 		c.run.Recorded = now
 	}
 	return c.run
 }
 
 // recordAll records the rest of the run.
-func (c *cachedRun) recordAll() *Run {
+func (c *cachedRun) recordAll() *recording.Run {
 	c.tape.Record(math.MaxInt64, math.MaxInt)
 	return c.describe()
 }
 
 // recordEvents continues recording until the given event number has been reached.
-func (c *cachedRun) recordEvents(event uint64) *Run {
+func (c *cachedRun) recordEvents(event uint64) *recording.Run {
 	if missing := int64(event) - int64(len(c.tape.Events)); missing > 0 {
 		c.tape.Record(math.MaxInt64, int(missing))
 	}
@@ -51,7 +52,7 @@ func (c *cachedRun) recordEvents(event uint64) *Run {
 }
 
 // recordPast continues recording until at least one event after time at has been recorded.
-func (c *cachedRun) recordPast(at time.Duration) *Run {
+func (c *cachedRun) recordPast(at time.Duration) *recording.Run {
 	c.tape.Record(at, math.MaxInt)
 	c.tape.Record(math.MaxInt64, 1)
 	return c.describe()
@@ -59,8 +60,8 @@ func (c *cachedRun) recordPast(at time.Duration) *Run {
 
 // recordingAt returns the run's Recording, positioned as specified by the link. If early is set,
 // recording may stop shortly after that position so that the page can start sooner.
-func (c *cachedRun) recordingAt(l Link, early bool) (Recording, error) {
-	if kind, _, at, err := parsePosition(l.At); early && err == nil && kind == "" {
+func (c *cachedRun) recordingAt(l recording.Link, early bool) (recording.Recording, error) {
+	if at, err := time.ParseDuration(l.At); early && err == nil {
 		c.tape.Record(at, math.MaxInt)
 	}
 	// Record until the requested position is found. Double the number of events each time, because
@@ -75,7 +76,7 @@ func (c *cachedRun) recordingAt(l Link, early bool) (Recording, error) {
 		c.recordAll()
 	}
 	if c.tape.Over() && c.tape.Result().Err != nil {
-		return Recording{}, c.tape.Result().Err
+		return recording.Recording{}, c.tape.Result().Err
 	}
 	r := c.describe().Recording
 	r.Link = l.String()

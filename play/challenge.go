@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"quorumlab/internal/draw/recording"
 )
 
 // challenge is the task at the end of a lesson. The student solves it in the player, and the link
@@ -14,11 +16,11 @@ type challenge struct {
 	solved     string // feedback shown when the challenge is solved
 	// reached reports whether and when a simulated run achieves the challenge's goal. Challenges
 	// that the student solves by stepping through a trace set stepsSolved instead.
-	reached     func(r *Run) (at time.Duration, ok bool)
+	reached     func(r *recording.Run) (at time.Duration, ok bool)
 	stepsSolved func(s Steps) bool
 	// hint describes what a simulated run still needs in order to solve the challenge. Challenges
 	// that the student solves by stepping through a trace set stepHint instead.
-	hint     func(r *Run) string
+	hint     func(r *recording.Run) string
 	stepHint func(s Steps) string
 	// backlogHint is set for challenges that use the interactive backlog figure. It describes the
 	// remaining problem, or returns "" if the challenge is solved.
@@ -53,7 +55,7 @@ func (e *Engine) handleChallenge(name string, input []byte) (any, error) {
 	case c.backlogHint != nil:
 		return checkBacklog(c, a.Link)
 	}
-	l, err := ParseLink(a.Link)
+	l, err := recording.ParseLink(a.Link)
 	if err != nil {
 		return nil, err
 	}

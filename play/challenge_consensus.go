@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -36,7 +37,7 @@ var challenges = map[string]challenge{
 }
 
 // turnAt returns a server's role and term at the given time.
-func turnAt(turns []Turn, at time.Duration) (now Turn) {
+func turnAt(turns []recording.Turn, at time.Duration) (now recording.Turn) {
 	for _, t := range turns {
 		if t.At <= at {
 			now = t
@@ -45,8 +46,8 @@ func turnAt(turns []Turn, at time.Duration) (now Turn) {
 	return now
 }
 
-// count returns the number of servers whose state at the given time satisfies the predicate.
-func (r *Run) count(at time.Duration, is func(Turn) bool) (servers int) {
+// countServers returns the number of servers whose state at the given time satisfies the predicate.
+func countServers(r *recording.Run, at time.Duration, is func(recording.Turn) bool) (servers int) {
 	for _, turns := range r.Roles {
 		if is(turnAt(turns, at)) {
 			servers++
@@ -55,30 +56,30 @@ func (r *Run) count(at time.Duration, is func(Turn) bool) (servers int) {
 	return servers
 }
 
-func leads(t Turn) bool  { return t.Up && t.Role == node.LeaderRole }
-func isDown(t Turn) bool { return !t.Up }
+func leads(t recording.Turn) bool  { return t.Up && t.Role == node.LeaderRole }
+func isDown(t recording.Turn) bool { return !t.Up }
 
 func answered(o lab.Operation) bool { return o.Outcome == linearizability.OutcomeOK }
 
 func isRead(o lab.Operation) bool { return o.Input == linearizability.Read{} }
 
 // writtenBetween reports whether a write was acknowledged between from and to.
-func (r *Run) writtenBetween(from, to time.Duration) bool {
-	return slices.ContainsFunc(r.result.Operations, func(o lab.Operation) bool {
+func writtenBetween(r *recording.Run, from, to time.Duration) bool {
+	return slices.ContainsFunc(r.Result.Operations, func(o lab.Operation) bool {
 		return !isRead(o) && answered(o) && o.Ended > from && o.Ended < to
 	})
 }
 
 // answeredByThree looks for a successful reply that is sent or delivered while at least two servers
 // are down.
-func answeredByThree(r *Run) (time.Duration, bool) {
-	for _, e := range r.closeUp.Events {
+func answeredByThree(r *recording.Run) (time.Duration, bool) {
+	for _, e := range r.CloseUp.Events {
 		reply, ok := e.Message.(rsm.Reply)
 		if !ok || e.Kind != sim.Delivered || reply.Status != rsm.OK {
 			continue
 		}
-		sent := r.sending(e.MessageID)
-		if r.count(sent.At, isDown) >= 2 || r.count(e.At, isDown) >= 2 {
+		sent := r.SendEvent(e.MessageID)
+		if countServers(r, sent.At, isDown) >= 2 || countServers(r, e.At, isDown) >= 2 {
 			return e.At, true
 		}
 	}
@@ -86,9 +87,9 @@ func answeredByThree(r *Run) (time.Duration, bool) {
 }
 
 // sentThreeTimes looks for a request that a leader has acknowledged three times.
-func sentThreeTimes(r *Run) (time.Duration, bool) {
+func sentThreeTimes(r *recording.Run) (time.Duration, bool) {
 	confirmed := make(map[[2]uint64]int)
-	for _, e := range r.closeUp.Events {
+	for _, e := range r.CloseUp.Events {
 		if reply, ok := e.Message.(rsm.Reply); ok && e.Kind == sim.Sent && reply.Status == rsm.OK {
 			request := [2]uint64{uint64(reply.Client), reply.Sequence}
 			confirmed[request]++
@@ -100,9 +101,9 @@ func sentThreeTimes(r *Run) (time.Duration, bool) {
 	return 0, false
 }
 
-func lostWrite(r *Run) (time.Duration, bool) {
-	for _, o := range r.result.Operations {
-		if isRead(o) && answered(o) && o.Output == nil && r.writtenBetween(0, o.Called) {
+func lostWrite(r *recording.Run) (time.Duration, bool) {
+	for _, o := range r.Result.Operations {
+		if isRead(o) && answered(o) && o.Output == nil && writtenBetween(r, 0, o.Called) {
 			return o.Ended, true
 		}
 	}
@@ -126,9 +127,9 @@ func lastState(s trace.Server) trace.Server {
 	return s
 }
 
-func twoLeaders(r *Run) (time.Duration, bool) {
+func twoLeaders(r *recording.Run) (time.Duration, bool) {
 	for _, m := range r.Marks {
-		if m.Kind == "election" && r.count(m.At, leads) >= 2 {
+		if m.Kind == "election" && countServers(r, m.At, leads) >= 2 {
 			return m.At, true
 		}
 	}
@@ -137,19 +138,19 @@ func twoLeaders(r *Run) (time.Duration, bool) {
 
 // readWaits looks for a read that reaches a deposed leader and receives no response, after a newer
 // leader has acknowledged a write.
-func readWaits(r *Run) (time.Duration, bool) {
+func readWaits(r *recording.Run) (time.Duration, bool) {
 	const long = 300 * time.Millisecond // several times the normal read latency
-	for _, e := range r.closeUp.Events {
+	for _, e := range r.CloseUp.Events {
 		request, ok := e.Message.(rsm.Request)
 		if !ok || e.Kind != sim.Delivered || !bytes.Equal(request.Command, rsm.Get("x")) {
 			continue
 		}
 		until := e.At + long
-		old := turnAt(r.Roles[r.machine(e.Machine)], until)
-		replaced := slices.ContainsFunc(slices.Concat(r.Roles...), func(t Turn) bool {
-			return leads(t) && t.At > old.At && r.writtenBetween(t.At, e.At)
+		old := turnAt(r.Roles[r.MachineIndex(e.Machine)], until)
+		replaced := slices.ContainsFunc(slices.Concat(r.Roles...), func(t recording.Turn) bool {
+			return leads(t) && t.At > old.At && writtenBetween(r, t.At, e.At)
 		})
-		waits := slices.ContainsFunc(r.result.Operations, func(o lab.Operation) bool { return isRead(o) && o.Called < e.At && o.Ended > until })
+		waits := slices.ContainsFunc(r.Result.Operations, func(o lab.Operation) bool { return isRead(o) && o.Called < e.At && o.Ended > until })
 		if leads(old) && replaced && waits {
 			return until, true
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/node"
 	"quorumlab/raft"
@@ -20,15 +21,15 @@ type logPosition struct {
 
 // overwritten looks for a log entry that a server replaces with an entry from another term, which
 // may be lower.
-func overwritten(r *Run) (time.Duration, bool) {
+func overwritten(r *recording.Run) (time.Duration, bool) {
 	terms := make(map[logPosition]uint64)
-	for _, change := range r.closeUp.Entries {
+	for _, change := range r.CloseUp.Entries {
 		if change.Entry.Mark == 0 {
 			continue
 		}
 		at := logPosition{change.Server, change.Place}
 		if terms[at] != 0 && terms[at] != change.Entry.Mark {
-			return r.closeUp.Events[change.Event].At, true
+			return r.CloseUp.Events[change.Event].At, true
 		}
 		terms[at] = change.Entry.Mark
 	}
@@ -75,12 +76,12 @@ func (s *slots) lacksChosen(server int) bool {
 // electedWithoutValue looks for a server that is missing a chosen value as a candidate, and then
 // wins that election. We check the log during the candidacy because the server may learn the value
 // from the promises just before it wins.
-func electedWithoutValue(r *Run) (time.Duration, bool) {
-	c := r.candidacies()
+func electedWithoutValue(r *recording.Run) (time.Duration, bool) {
+	c := candidaciesOf(r)
 	return c.wonAt, c.wonAt > 0
 }
 
-// candidacies summarises how Paxos servers whose logs are missing a chosen value fare in elections.
+// candidaciesOf summarises how Paxos servers whose logs are missing a chosen value fare in elections.
 // A lesson's challenge is to get such a server elected.
 type candidacies struct {
 	chosen     bool          // whether any value has been chosen
@@ -92,7 +93,7 @@ type candidacies struct {
 	passedOver string        // a follower that was missing a value when another server won
 }
 
-func (r *Run) candidacies() (c candidacies) {
+func candidaciesOf(r *recording.Run) (c candidacies) {
 	logs := slots{
 		majority: len(r.Servers)/2 + 1,
 		entries:  make(map[logPosition]runrecord.Entry),
@@ -102,8 +103,8 @@ func (r *Run) candidacies() (c candidacies) {
 	lacked := make([]bool, len(r.Servers))
 	missed := make([]bool, len(r.Servers))
 	roles := make([]node.Role, len(r.Servers))
-	changes := r.closeUp.Entries
-	for _, s := range r.closeUp.States {
+	changes := r.CloseUp.Entries
+	for _, s := range r.CloseUp.States {
 		for len(changes) > 0 && changes[0].Event <= s.Event {
 			logs.apply(changes[0])
 			changes = changes[1:]
@@ -115,7 +116,7 @@ func (r *Run) candidacies() (c candidacies) {
 		missed[s.Server] = missed[s.Server] || lacks && was == node.NoRole
 		switch {
 		case s.View.Kind == node.LeaderRole && lacked[s.Server]:
-			c.wonAt = r.closeUp.Events[s.Event].At
+			c.wonAt = r.CloseUp.Events[s.Event].At
 			return c
 		case s.View.Kind == node.LeaderRole && was != node.LeaderRole:
 			if c.winner != "" && !c.chosen {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/picture"
 	"quorumlab/lab"
 	"quorumlab/trace"
@@ -16,14 +17,14 @@ import (
 
 const noRequest = "The client has not sent a request."
 
-// elections returns the role changes in which a server becomes leader.
-func (r *Run) elections() []Turn {
-	return slices.DeleteFunc(slices.Concat(r.Roles...), func(t Turn) bool { return !leads(t) })
+// electionsOf returns the role changes in which a server becomes leader.
+func electionsOf(r *recording.Run) []recording.Turn {
+	return slices.DeleteFunc(slices.Concat(r.Roles...), func(t recording.Turn) bool { return !leads(t) })
 }
 
-func (r *Run) hasNewLeader() bool { return len(r.elections()) > 1 }
+func hasNewLeader(r *recording.Run) bool { return len(electionsOf(r)) > 1 }
 
-func (r *Run) hasStep(kind picture.Kind) bool {
+func hasStep(r *recording.Run, kind picture.Kind) bool {
 	for _, s := range r.Steps() {
 		if s.Kind == kind {
 			return true
@@ -32,37 +33,37 @@ func (r *Run) hasStep(kind picture.Kind) bool {
 	return false
 }
 
-func missingForThree(r *Run) string {
+func missingForThree(r *recording.Run) string {
 	maxDown := 0
 	for _, t := range slices.Concat(r.Roles...) {
 		if t.At > 0 {
-			maxDown = max(maxDown, r.count(t.At, isDown))
+			maxDown = max(maxDown, countServers(r, t.At, isDown))
 		}
 	}
 	switch {
 	case maxDown < 2:
 		return "Two servers must be down at the same time."
-	case len(r.result.Operations) == 0:
+	case len(r.Result.Operations) == 0:
 		return noRequest
-	case r.count(r.Length, isDown) > 2:
+	case countServers(r, r.Length, isDown) > 2:
 		return "Too many servers are down to form a majority."
 	}
 	return "No request completes while two servers are down."
 }
 
-func missingRepetition(r *Run) string {
-	if len(r.result.Operations) == 0 {
+func missingRepetition(r *recording.Run) string {
+	if len(r.Result.Operations) == 0 {
 		return noRequest
 	}
 	return "No request is acknowledged three times. The client only retries until it receives a response."
 }
 
-func missingLostWrite(r *Run) string {
-	readsLater := func(o lab.Operation) bool { return isRead(o) && answered(o) && r.writtenBetween(0, o.Called) }
+func missingLostWrite(r *recording.Run) string {
+	readsLater := func(o lab.Operation) bool { return isRead(o) && answered(o) && writtenBetween(r, 0, o.Called) }
 	switch {
-	case !r.writtenBetween(0, r.Length):
+	case !writtenBetween(r, 0, r.Length):
 		return "No write is acknowledged."
-	case !slices.ContainsFunc(r.result.Operations, readsLater):
+	case !slices.ContainsFunc(r.Result.Operations, readsLater):
 		return "A write is acknowledged, but no later read completes."
 	}
 	return "The read returns a value. Send it to a server that has not received any write."
@@ -78,25 +79,25 @@ func missingChoice(s Steps) string {
 	return "An acceptor holds A, but B has not been accepted by a majority."
 }
 
-func missingSecondLeader(r *Run) string {
-	if !r.hasNewLeader() {
+func missingSecondLeader(r *recording.Run) string {
+	if !hasNewLeader(r) {
 		return "No second leader is elected."
 	}
 	return "The old leader crashes or steps down before the new leader is elected."
 }
 
-func missingOverwrite(r *Run) string {
+func missingOverwrite(r *recording.Run) string {
 	switch {
-	case len(r.result.Operations) == 0:
+	case len(r.Result.Operations) == 0:
 		return noRequest
-	case !r.hasNewLeader():
+	case !hasNewLeader(r):
 		return "No new leader is elected, and a leader never overwrites its own entries."
 	}
 	return "The new leader must be missing an entry, and must then contact a server that has that entry."
 }
 
-func missingElection(r *Run) string {
-	c := r.candidacies()
+func missingElection(r *recording.Run) string {
+	c := candidaciesOf(r)
 	switch {
 	case !c.chosen:
 		return "No command is chosen."
@@ -114,10 +115,10 @@ func missingElection(r *Run) string {
 	return "No server starts an election while it is missing a chosen command."
 }
 
-func missingWaitingRead(r *Run) string {
-	elections := r.elections()
-	writes := slices.ContainsFunc(elections, func(t Turn) bool {
-		return r.count(t.At, leads) >= 2 && r.writtenBetween(t.At, r.Length)
+func missingWaitingRead(r *recording.Run) string {
+	elections := electionsOf(r)
+	writes := slices.ContainsFunc(elections, func(t recording.Turn) bool {
+		return countServers(r, t.At, leads) >= 2 && writtenBetween(r, t.At, r.Length)
 	})
 	if _, two := twoLeaders(r); !two {
 		return missingSecondLeader(r)
@@ -165,27 +166,27 @@ func missingCommit(s Steps) string {
 
 const noMessage = "No message is published."
 
-func missingSecondProcessing(r *Run) string {
+func missingSecondProcessing(r *recording.Run) string {
 	switch {
-	case !r.hasStep(picture.Published):
+	case !hasStep(r, picture.Published):
 		return noMessage
-	case !r.hasStep(picture.Processed):
+	case !hasStep(r, picture.Processed):
 		return "No message is processed."
 	}
 	return "No message is processed twice. For that to happen, a sender must not find out that its first attempt succeeded."
 }
 
-func missingSurvivor(r *Run) string {
+func missingSurvivor(r *recording.Run) string {
 	switch {
-	case !r.hasStep(picture.Stored):
+	case !hasStep(r, picture.Stored):
 		return "No message is stored."
-	case !r.leaderCrashes(0, r.Length):
+	case !leaderCrashes(r, 0, r.Length):
 		return "No leader crashes."
 	}
 	return "A message must be stored before the leader crashes, and delivered afterwards."
 }
 
-func missingCopy(r *Run) string {
+func missingCopy(r *recording.Run) string {
 	for _, s := range r.Steps() {
 		if s.Kind == picture.Stored && slices.Contains(s.Route, "exchange direct") {
 			return "The direct exchange routes each message to only one queue."

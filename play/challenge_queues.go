@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/picture"
 )
 
@@ -24,7 +25,7 @@ func overloadIsHandled(b *backlog) (hint string) {
 
 // processedTwice looks for a copy of a message that is processed more than once. Each queue and
 // each MQTT subscriber has a separate copy.
-func processedTwice(r *Run) (time.Duration, bool) {
+func processedTwice(r *recording.Run) (time.Duration, bool) {
 	from := make(map[[2]string]string) // source queue or partition, keyed by message and consumer
 	processed := make(map[[2]string]bool)
 	for _, s := range r.Steps() {
@@ -49,20 +50,20 @@ func processedTwice(r *Run) (time.Duration, bool) {
 
 // outlivesLeader looks for a message that a queue stores before the leader crashes and delivers
 // after the crash.
-func outlivesLeader(r *Run) (time.Duration, bool) {
+func outlivesLeader(r *recording.Run) (time.Duration, bool) {
 	stored := make(map[string]time.Duration)
 	for _, s := range r.Steps() {
 		switch {
 		case s.Kind == picture.Stored:
 			stored[s.Message] = s.At
-		case s.Kind == picture.Delivered && r.leaderCrashes(stored[s.Message], s.At):
+		case s.Kind == picture.Delivered && leaderCrashes(r, stored[s.Message], s.At):
 			return s.At, true
 		}
 	}
 	return 0, false
 }
 
-func (r *Run) leaderCrashes(from, to time.Duration) bool {
+func leaderCrashes(r *recording.Run, from, to time.Duration) bool {
 	for _, turns := range r.Roles {
 		for i := 1; i < len(turns); i++ {
 			if leads(turns[i-1]) && isDown(turns[i]) && turns[i].At > from && turns[i].At < to {
@@ -73,7 +74,7 @@ func (r *Run) leaderCrashes(from, to time.Duration) bool {
 	return false
 }
 
-func copiedByDirect(r *Run) (time.Duration, bool) {
+func copiedByDirect(r *recording.Run) (time.Duration, bool) {
 	queues := make(map[string][]string)
 	for _, s := range r.Steps() {
 		if s.Kind == picture.Stored && slices.Contains(s.Route, "exchange direct") && !slices.Contains(queues[s.Message], s.To()) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/sim"
@@ -150,12 +151,12 @@ func TestOverwriteByLowerTermIsDetected(t *testing.T) {
 }
 
 // runWithTerms returns a run in which one log index successively contains entries with the given terms.
-func runWithTerms(terms ...uint64) *Run {
+func runWithTerms(terms ...uint64) *recording.Run {
 	closeUp := &runrecord.CloseUp{Events: make([]sim.Event, 1)}
 	for _, term := range terms {
 		closeUp.Entries = append(closeUp.Entries, runrecord.EntryChange{Place: 1, Entry: runrecord.Entry{Mark: term}})
 	}
-	return &Run{closeUp: closeUp}
+	return &recording.Run{CloseUp: closeUp}
 }
 
 // If the student follows the Paxos lesson's hint at the wrong time, the verdict explains what happened.

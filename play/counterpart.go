@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/text/links"
 	"quorumlab/lab"
@@ -24,27 +25,27 @@ type counterpart struct {
 
 // counterpartOf returns the run with the same scenario, seed, settings and faults as l, but with
 // another protocol. It translates the names of messages and timers.
-func counterpartOf(l Link, protocol string) (counterpart, error) {
+func counterpartOf(l recording.Link, protocol string) (counterpart, error) {
 	c := counterpart{Omitted: []string{}}
-	other := Link{Scenario: l.Scenario, Protocol: protocol, Seed: l.Seed, Version: links.Version}
+	other := recording.Link{Scenario: l.Scenario, Protocol: protocol, Seed: l.Seed, Version: links.Version}
 	for _, setting := range l.Set {
 		other.Set = append(other.Set, setting)
-		if own := other.withProtocol(l.Protocol); own.validate() == nil && other.validate() != nil {
+		if own := withProtocol(other, l.Protocol); own.Validate() == nil && other.Validate() != nil {
 			other.Set = other.Set[:len(other.Set)-1]
 			c.Omitted = append(c.Omitted, "the setting "+setting)
 		}
 	}
 	other.Faults = l.Faults
-	if err := other.validate(); err != nil {
+	if err := other.Validate(); err != nil {
 		return c, err
 	}
 	from, to := vocabularyOf(l.Protocol), vocabularyOf(protocol)
-	other = other.withEachFault(func(f sim.Fault) sim.Fault { return from.translate(f, to) })
-	hits, err := other.hits()
+	other = withEachFault(other, func(f sim.Fault) sim.Fault { return from.translate(f, to) })
+	hits, err := hitsOf(other)
 	if err != nil {
 		return c, err
 	}
-	c.Link = other.withEachFault(func(f sim.Fault) sim.Fault {
+	c.Link = withEachFault(other, func(f sim.Fault) sim.Fault {
 		h, text := hits[f], fmt.Sprintf("“%v”", f)
 		_, isDrop := faultfield.As[sim.Drop](f)
 		namesMessage := isDrop || sim.TraitsOf(f).NamesMessage
@@ -61,14 +62,14 @@ func counterpartOf(l Link, protocol string) (counterpart, error) {
 	return c, nil
 }
 
-func (l Link) withProtocol(protocol string) Link {
+func withProtocol(l recording.Link, protocol string) recording.Link {
 	l.Protocol = protocol
 	return l
 }
 
 // withEachFault returns a copy of l in which replace has been applied to each fault, including those
 // in the "faults" setting. If replace returns nil, the fault is removed.
-func (l Link) withEachFault(replace func(sim.Fault) sim.Fault) Link {
+func withEachFault(l recording.Link, replace func(sim.Fault) sim.Fault) recording.Link {
 	replaceAll := func(faults sim.Schedule) (kept sim.Schedule) {
 		for _, f := range faults {
 			if f = replace(f); f != nil {
@@ -80,7 +81,7 @@ func (l Link) withEachFault(replace func(sim.Fault) sim.Fault) Link {
 	l.Set = slices.Clone(l.Set)
 	for i, setting := range l.Set {
 		text, isFaults := strings.CutPrefix(setting, "faults=")
-		faults, err := parseFaults(text)
+		faults, err := recording.ParseFaults(text)
 		if !isFaults || err != nil { // the link is valid, so the value is "none"
 			continue
 		}
@@ -93,9 +94,9 @@ func (l Link) withEachFault(replace func(sim.Fault) sim.Fault) Link {
 	return l
 }
 
-// hits performs the run, and returns the effect of each fault that began. Only a run can show whether
+// hitsOf performs the run, and returns the effect of each fault that began. Only a run can show whether
 // the servers have the messages, timers and files that a fault names.
-func (l Link) hits() (map[sim.Fault]sim.Hit, error) {
+func hitsOf(l recording.Link) (map[sim.Fault]sim.Hit, error) {
 	hasFaults := len(l.Faults) > 0 || slices.ContainsFunc(l.Set, func(s string) bool { return strings.HasPrefix(s, "faults=") })
 	if !hasFaults {
 		return nil, nil

@@ -6,13 +6,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 )
 
 func counterpartOfLink(t *testing.T, link, protocol string) counterpart {
 	t.Helper()
-	l, err := ParseLink(link)
+	l, err := recording.ParseLink(link)
 	require.NoError(t, err)
 	c, err := counterpartOf(l, protocol)
 	require.NoError(t, err)
@@ -66,7 +67,7 @@ func TestCounterpartTranslatesOrReportsEverything(t *testing.T) {
 func TestCounterpartKeepsEveryAction(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, pair := range [][2]lab.Protocol{{lab.Raft, lab.Paxos}, {lab.Paxos, lab.Raft}} {
-		l := NewLink("sandbox", pair[0].Name, 1)
+		l := recording.NewLink("sandbox", pair[0].Name, 1)
 		l.Set = []string{"duration=1s"}
 		run, err := l.Record()
 		require.NoError(t, err)
@@ -78,10 +79,10 @@ func TestCounterpartKeepsEveryAction(t *testing.T) {
 			if a.Target == "client" {
 				q.Server = len(run.Servers)
 			}
-			f, err := run.fault(q, 400e6)
+			f, err := faultOf(run, q, 400e6)
 			require.NoError(t, err)
 			l.Faults = append(l.Faults[:0], f)
-			want := counterpart{l.withProtocol(pair[1].Name).String(), []string{}}
+			want := counterpart{withProtocol(l, pair[1].Name).String(), []string{}}
 			assert.Equal(t, want, counterpartOfLink(t, l.String(), pair[1].Name), a.Kind)
 		}
 	}

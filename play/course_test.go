@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab"
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/picture"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/sim"
@@ -89,7 +90,7 @@ func timedLines(t *testing.T, link string) (lines []timedLine) {
 		}
 		return lines
 	}
-	l, err := ParseLink(link)
+	l, err := recording.ParseLink(link)
 	require.NoError(t, err)
 	r, err := l.Record()
 	require.NoError(t, err)
@@ -97,18 +98,18 @@ func timedLines(t *testing.T, link string) (lines []timedLine) {
 	require.NoError(t, err)
 	var all []timedLine
 	for i, turns := range r.Roles {
-		if later := slices.IndexFunc(append(turns, Turn{At: now.At + 1}), func(t Turn) bool { return t.At > now.At }); later > 0 {
+		if later := slices.IndexFunc(append(turns, recording.Turn{At: now.At + 1}), func(t recording.Turn) bool { return t.At > now.At }); later > 0 {
 			all = append(all, timedLine{now.At, fmt.Sprintf("now: %s is %s, %s", r.Servers[i], turns[later-1].RoleName, turns[later-1].Term)})
 		}
 	}
-	for _, e := range r.closeUp.Events {
-		if text := strings.Join(strings.Fields(e.String()), " "); e.Kind != sim.Sent || e.Machine >= firstClient || e.Peer >= firstClient {
+	for _, e := range r.CloseUp.Events {
+		if text := strings.Join(strings.Fields(e.String()), " "); e.Kind != sim.Sent || e.Machine >= recording.FirstClient || e.Peer >= recording.FirstClient {
 			all = append(all, timedLine{e.At, text})
 		}
 	}
-	for _, c := range r.closeUp.Entries {
+	for _, c := range r.CloseUp.Entries {
 		if c.Event >= 0 {
-			all = append(all, timedLine{r.closeUp.Events[c.Event].At, fmt.Sprintf("%s has entry %d of term %s: %s", r.Servers[c.Server], c.Place, c.Entry.Term, c.Entry.Text)})
+			all = append(all, timedLine{r.CloseUp.Events[c.Event].At, fmt.Sprintf("%s has entry %d of term %s: %s", r.Servers[c.Server], c.Place, c.Entry.Term, c.Entry.Text)})
 		}
 	}
 	for _, o := range r.Operations(0, r.Length) {
@@ -259,7 +260,7 @@ func TestPaxosLessonMatchesFigure(t *testing.T) {
 		assert.Regexp(t, drawn, labels)
 	}
 	assert.Contains(t, lesson, "`leader-crash` scenario, which crashes the leader twice")
-	crashes, err := NewLink("leader-crash", "raft", 1).Record()
+	crashes, err := recording.NewLink("leader-crash", "raft", 1).Record()
 	require.NoError(t, err)
 	assert.Len(t, crashes.Faults, 2)
 	gallery, err := quorumlab.Docs.ReadFile("docs/gallery/README.md")
@@ -353,7 +354,7 @@ func TestChallenges(t *testing.T) {
 
 func assertOpensJustBefore(t *testing.T, challenge, solution string) {
 	t.Helper()
-	l, err := ParseLink(solution)
+	l, err := recording.ParseLink(solution)
 	require.NoError(t, err)
 	r, err := l.Record()
 	require.NoError(t, err)
@@ -368,12 +369,12 @@ func assertOpensJustBefore(t *testing.T, challenge, solution string) {
 func TestStaleReadHasPlainDescriptions(t *testing.T) {
 	for lesson, want := range map[string]string{"03-what-is-correct": `the value "1"`, "q3-a-replicated-queue": `the response "no value"`} {
 		links := linksOf(lessons(t)[lesson])
-		l, err := ParseLink(links[slices.IndexFunc(links, func(link string) bool { return strings.Contains(link, "/backup/") })])
+		l, err := recording.ParseLink(links[slices.IndexFunc(links, func(link string) bool { return strings.Contains(link, "/backup/") })])
 		require.NoError(t, err)
 		r, err := l.Record()
 		require.NoError(t, err)
 		last := ""
-		for _, e := range r.Detail(1, chunk).Events {
+		for _, e := range r.Detail(1, recording.ChunkEvents).Events {
 			assert.False(t, strings.HasPrefix(e.Name, "timer") || e.Kind == "sent" && e.Plain == "", "event %v has no plain-language description", e)
 			if e.Kind == "delivered" && e.Name == "Reply" {
 				last = e.Plain

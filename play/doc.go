@@ -1,6 +1,6 @@
 // Package play implements the engine behind the player, a web page in which users watch a run and
-// inject faults into it.
+// inject faults into it. The [Engine] responds to the page's calls, and also implements step mode,
+// the Plots page and the course's challenges.
 //
-// A [Recording] summarises a whole run, and a [Detail] describes a range of its events. Both are
-// sent to the page as JSON.
+// To open the player with a custom protocol, use package [quorumlab/play/site].
 package play

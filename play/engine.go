@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/text/links"
 	"quorumlab/trace"
 )
@@ -69,7 +70,7 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 	if name == "catalogue" {
 		return catalogue(), nil
 	}
-	l, err := ParseLink(a.Link)
+	l, err := recording.ParseLink(a.Link)
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +93,7 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 		}
 		return cached.recordEvents(a.Last).Detail(a.First, a.Last), nil
 	case "fields":
-		return cached.recordPast(a.At).fields(a.ID), nil
+		return cached.recordPast(a.At).MessageFields(a.ID), nil
 	case "work":
 		return e.work(cached, a.At, a.Soon)
 	case "act":
@@ -108,8 +109,8 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 }
 
 // act injects the fault for a user action, and returns the recording of the modified run.
-func (e *Engine) act(l Link, run *Run, a arguments) (any, error) {
-	f, err := run.fault(a.Action, a.At)
+func (e *Engine) act(l recording.Link, run *recording.Run, a arguments) (any, error) {
+	f, err := faultOf(run, a.Action, a.At)
 	if err != nil {
 		return nil, err
 	}
@@ -119,30 +120,30 @@ func (e *Engine) act(l Link, run *Run, a arguments) (any, error) {
 }
 
 // remove deletes a fault that the user added, and returns the recording of the modified run.
-func (e *Engine) remove(l Link, run *Run, a arguments) (any, error) {
+func (e *Engine) remove(l recording.Link, run *recording.Run, a arguments) (any, error) {
 	if a.Index < 1 || a.Index > len(run.Faults) || !run.Faults[a.Index-1].Own {
 		return nil, fmt.Errorf("cannot remove fault %d: only faults that you added can be removed", a.Index)
 	}
-	own := run.order[a.Index-1] - (len(run.result.Faults) - len(l.Faults))
+	own := run.ScheduleIndex(a.Index) - (len(run.Result.Faults) - len(l.Faults))
 	l.Faults = slices.Delete(slices.Clone(l.Faults), own, own+1)
 	return e.changedRecording(l, a.Soon)
 }
 
-func (e *Engine) changedRecording(l Link, soon bool) (any, error) {
+func (e *Engine) changedRecording(l recording.Link, soon bool) (any, error) {
 	cached, err := e.run(l)
 	if err != nil {
 		return nil, err
 	}
-	recording, err := cached.recordingAt(l, soon)
+	changed, err := cached.recordingAt(l, soon)
 	if err != nil { // the position may refer to a fault that no longer exists
 		l.At = ""
 		return cached.recordingAt(l, soon)
 	}
-	return recording, nil
+	return changed, nil
 }
 
 // run returns the cached run for a link, or starts a new run and adds it to the cache.
-func (e *Engine) run(l Link) (*cachedRun, error) {
+func (e *Engine) run(l recording.Link) (*cachedRun, error) {
 	l.At = ""
 	for _, cached := range e.runs {
 		if cached.link.String() == l.String() {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 )
@@ -26,12 +27,12 @@ func call[R any](t *testing.T, e *Engine, name string, arguments any) (result R)
 func TestLinkReproducesScenarioRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[Recording](t, &e, "run", map[string]string{"link": "leader-crash/raft/7?v=5&at=election:2"})
+	r := call[recording.Recording](t, &e, "run", map[string]string{"link": "leader-crash/raft/7?v=5&at=election:2"})
 	s, err := lab.ByName("leader-crash")
 	require.NoError(t, err)
 	assert.Equal(t, fmt.Sprintf("%016x", lab.Run(s, lab.Raft, 7).Fingerprint), r.Fingerprint)
 
-	d := call[Detail](t, &e, "detail", map[string]any{"link": r.Link, "first": r.Position.Event, "last": r.Position.Event})
+	d := call[recording.Detail](t, &e, "detail", map[string]any{"link": r.Link, "first": r.Position.Event, "last": r.Position.Event})
 	require.Len(t, d.Events, 1)
 	assert.Equal(t, r.Position.At, d.Events[0].At)
 	require.NotEmpty(t, d.States)
@@ -54,7 +55,7 @@ func TestNotesOmitProtocolName(t *testing.T) {
 	testflags.OnlySlow(t)
 	s, err := lab.ByName("minority-partition")
 	require.NoError(t, err)
-	notes := slices.DeleteFunc(Record(s, lab.Raft, 1).Marks, func(m Mark) bool { return m.Kind != "note" })
+	notes := slices.DeleteFunc(recording.Record(s, lab.Raft, 1).Marks, func(m recording.Mark) bool { return m.Kind != "note" })
 	require.NotEmpty(t, notes)
 	assert.Equal(t, "S1 steps down because it cannot reach a quorum", notes[0].Text)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/text/links"
 )
 
@@ -35,7 +36,7 @@ func TestOldLinksAreTranslated(t *testing.T) {
 		{"queue-simple/raft/1?set=duration=1s;burst=200", "queue-simple/raft/1?set=duration=1s;burst=200", ""},
 		{"queue-simple/raft/1?set=burst=0;duration=1s", "queue-simple/raft/1?set=burst=0;duration=1s", ""},
 	} {
-		l, err := ParseLink(c.old)
+		l, err := recording.ParseLink(c.old)
 		require.NoError(t, err, c.old)
 		assert.Equal(t, c.want, l.String())
 		assert.Contains(t, l.Note(), "may have changed", c.old)
@@ -53,7 +54,7 @@ func TestNewerLinksAreNotTranslated(t *testing.T) {
 		"steady/raft/1?v=2&set=regions=Cloud":               "did you mean cloud?",
 		"queue-simple/raft/1?v=2&set=burst=200;duration=1s": "too short for the burst",
 	} {
-		_, err := ParseLink(link)
+		_, err := recording.ParseLink(link)
 		assert.ErrorContains(t, err, want, link)
 	}
 }

@@ -7,12 +7,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/draw/recording"
 )
 
 // sentLast returns the last event that sends a message of the named type, ignoring heartbeats. It searches
 // only the first chunk of the run's recording.
-func sentLast(t *testing.T, link, name string) (last Event) {
-	for _, e := range recordLink(t, link).Detail(1, chunk).Events {
+func sentLast(t *testing.T, link, name string) (last recording.Event) {
+	for _, e := range recordLink(t, link).Detail(1, recording.ChunkEvents).Events {
 		if e.Kind == "sent" && e.Name == name && !e.Beat {
 			last = e
 		}

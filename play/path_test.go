@@ -11,18 +11,19 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/study"
 	"quorumlab/sim"
 )
 
 // pathOfLink requests a link's critical path from the engine.
-func pathOfLink(t *testing.T, engine *Engine, link string) *Path {
+func pathOfLink(t *testing.T, engine *Engine, link string) *recording.Path {
 	t.Helper()
 	input, err := json.Marshal(map[string]string{"link": link})
 	require.NoError(t, err)
 	answer, err := engine.handleRun("path", input)
 	require.NoError(t, err)
-	return answer.(*Path)
+	return answer.(*recording.Path)
 }
 
 func TestStudyPointLinksToCriticalPath(t *testing.T) {
@@ -40,11 +41,11 @@ func TestStudyPointLinksToCriticalPath(t *testing.T) {
 	for point, part := range []string{"noticing the failure", "disk"} {
 		text, err := s.link(studyArguments{Point: point, Part: part})
 		require.NoError(t, err)
-		link, err := ParseLink(text)
+		link, err := recording.ParseLink(text)
 		require.NoError(t, err)
 		path := pathOfLink(t, new(Engine), text)
 		require.NotNil(t, path, text)
-		assert.True(t, slices.ContainsFunc(path.Parts, func(p PathPart) bool { return p.Name == part }))
+		assert.True(t, slices.ContainsFunc(path.Parts, func(p recording.PathPart) bool { return p.Name == part }))
 
 		at, err := time.ParseDuration(link.At)
 		require.NoError(t, err)
@@ -59,11 +60,11 @@ func TestStudyPointLinksToCriticalPath(t *testing.T) {
 }
 
 func TestCriticalPathFollowsRecordedMessages(t *testing.T) {
-	link, err := ParseLink("steady/raft/3?v=5&set=duration=1s")
+	link, err := recording.ParseLink("steady/raft/3?v=5&set=duration=1s")
 	require.NoError(t, err)
 	run, err := link.Record()
 	require.NoError(t, err)
-	path := run.CriticalPath(SlowestPath)
+	path := run.CriticalPath(recording.SlowestPath)
 	require.NotNil(t, path)
 
 	var total time.Duration
@@ -72,11 +73,11 @@ func TestCriticalPathFollowsRecordedMessages(t *testing.T) {
 	}
 	assert.Equal(t, path.End-path.Start, total)
 
-	flights := slices.DeleteFunc(slices.Clone(path.Steps), func(s PathStep) bool { return s.From == s.To })
+	flights := slices.DeleteFunc(slices.Clone(path.Steps), func(s recording.PathStep) bool { return s.From == s.To })
 	require.GreaterOrEqual(t, len(flights), 4, "expected a request, replication, an acknowledgement and a response")
 	for _, step := range flights {
-		i := slices.IndexFunc(run.closeUp.Events, func(e sim.Event) bool { return e.Kind == sim.Delivered && e.MessageID == step.Message })
-		arrival := run.closeUp.Events[i]
+		i := slices.IndexFunc(run.CloseUp.Events, func(e sim.Event) bool { return e.Kind == sim.Delivered && e.MessageID == step.Message })
+		arrival := run.CloseUp.Events[i]
 		assert.Equal(t, arrival.At, step.End)
 		assert.Equal(t, sim.Name(arrival.Peer), slices.Concat(run.Servers, run.Clients)[step.From])
 		assert.Equal(t, sim.Name(arrival.Machine), slices.Concat(run.Servers, run.Clients)[step.To])
@@ -86,7 +87,7 @@ func TestCriticalPathFollowsRecordedMessages(t *testing.T) {
 func TestCriticalPathInModifiedRun(t *testing.T) {
 	const link = "steady/raft/1?v=5&set=duration=1s;clients=1&path="
 	var engine Engine
-	slowest := pathOfLink(t, &engine, link+SlowestPath)
+	slowest := pathOfLink(t, &engine, link+recording.SlowestPath)
 	name := fmt.Sprintf("operation:C1:%d:%d", slowest.Start, slowest.End-slowest.Start)
 	crashAt := func(at time.Duration) string {
 		return fmt.Sprintf("%s%s&faults=crash,start=%v,target=leader", link, name, at)
@@ -98,12 +99,12 @@ func TestCriticalPathInModifiedRun(t *testing.T) {
 
 func TestLinkWithCriticalPath(t *testing.T) {
 	const text = "steady/raft/1?v=5&at=1s&set=servers=3&path=outage:12"
-	link, err := ParseLink(text)
+	link, err := recording.ParseLink(text)
 	require.NoError(t, err)
 	assert.Equal(t, text, link.String())
 
 	for _, wrong := range []string{"fastest", "outage:", "<b>:1", "outage:" + strings.Repeat("1", 30)} {
-		_, err := ParseLink("steady/raft/1?v=5&path=" + wrong)
+		_, err := recording.ParseLink("steady/raft/1?v=5&path=" + wrong)
 		assert.ErrorContains(t, err, "invalid path name", wrong)
 	}
 }

@@ -11,15 +11,16 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/picture"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
 
-func recordLink(t *testing.T, text string) *Run {
+func recordLink(t *testing.T, text string) *recording.Run {
 	t.Helper()
-	link, err := ParseLink(text)
+	link, err := recording.ParseLink(text)
 	require.NoError(t, err)
 	run, err := link.Record()
 	require.NoError(t, err)
@@ -27,7 +28,7 @@ func recordLink(t *testing.T, text string) *Run {
 }
 
 // reached returns the destination of each step of the given kind that involves the message.
-func reached(run *Run, kind picture.Kind, message string) (boxes []string) {
+func reached(run *recording.Run, kind picture.Kind, message string) (boxes []string) {
 	for _, s := range run.Steps() {
 		if s.Kind == kind && s.Message == message {
 			boxes = append(boxes, s.To())
@@ -110,25 +111,27 @@ func TestUnsupportedActionsAreRejected(t *testing.T) {
 		"target=C2,do=consume+orders":       `C2 does not support "consume+orders"`,
 		"target=C9,do=publish+topic+orders": "C9",
 	} {
-		link, err := ParseLink("queue-playground/raft/1?v=5&faults=action,at=1s," + fault)
+		link, err := recording.ParseLink("queue-playground/raft/1?v=5&faults=action,at=1s," + fault)
 		require.NoError(t, err)
 		_, err = link.Record()
 		assert.ErrorContains(t, err, problem)
 	}
-	_, err := ParseLink("log-playground/raft/1?v=5")
+	_, err := recording.ParseLink("log-playground/raft/1?v=5")
 	assert.ErrorContains(t, err, "runs only on insync")
 }
 
 // The in-sync replicas wrap each message to route it to a partition.
 func TestPlayerNamesWrappedMessages(t *testing.T) {
-	link, err := ParseLink("insync-simple/insync/1?v=5&set=duration=1s")
+	link, err := recording.ParseLink("insync-simple/insync/1?v=5&set=duration=1s")
 	require.NoError(t, err)
 	run, err := link.Record()
 	require.NoError(t, err)
 	assert.Contains(t, run.Messages, "Fetch")
 	assert.NotContains(t, run.Messages, "envelope")
-	for i := range run.closeUp.Events {
-		require.NotEqual(t, "envelope", run.event(i).Name)
+	for _, detail := range run.Details() {
+		for _, e := range detail.Events {
+			require.NotEqual(t, "envelope", e.Name)
+		}
 	}
 }
 
@@ -148,7 +151,7 @@ func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 	for _, path := range []string{"queue-playground/raft", "queue-playground/paxos", "log-playground/insync", "mqtt-playground/mqtt"} {
 		for seed := range uint64(3) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			link, err := ParseLink(fmt.Sprintf("%s/%d?v=5", path, seed))
+			link, err := recording.ParseLink(fmt.Sprintf("%s/%d?v=5", path, seed))
 			require.NoError(t, err)
 			s, p, err := link.Setting()
 			require.NoError(t, err)
@@ -185,7 +188,7 @@ func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 			if seed == 0 {
 				s, err = lab.ByName(link.Scenario)
 				require.NoError(t, err)
-				assert.Equal(t, run.result.Fingerprint, run.result.Freeze().Run(s, p).Fingerprint, "a replay of %s", path)
+				assert.Equal(t, run.Result.Fingerprint, run.Result.Freeze().Run(s, p).Fingerprint, "a replay of %s", path)
 			}
 		}
 	}
@@ -199,21 +202,21 @@ func TestQueueViewAgreesWithCheckers(t *testing.T) {
 		"queue-swarm/raft/2?v=5", "queue-swarm/raft/3?v=5", "queue-swarm/paxos/5?v=5", "queue-failover/backup/1?v=5", "insync-swarm/insync/1?v=5", "insync-swarm/insync/4?v=5", "mqtt-swarm/mqtt/1?v=5",
 	} {
 		t.Run(text, func(t *testing.T) {
-			link, _ := ParseLink(text)
+			link, _ := recording.ParseLink(text)
 			s, p, _ := link.Setting()
 			run := recordLink(t, text)
-			require.Equal(t, lab.Run(s, p, link.Seed).Fingerprint, run.result.Fingerprint, "recording the view must not change the run")
+			require.Equal(t, lab.Run(s, p, link.Seed).Fingerprint, run.Result.Fingerprint, "recording the view must not change the run")
 			count := make(map[picture.Kind]int)
 			for _, step := range run.Steps() {
 				count[step.Kind]++
 				require.Regexp(t, `^\S([^%]|\d%[ )])*\.$`, step.Text)
 			}
-			t.Log(len(run.Steps()), len(run.closeUp.Picture.Parts), run.Events, count)
+			t.Log(len(run.Steps()), len(run.CloseUp.Picture.Parts), run.Events, count)
 			assert.Positive(t, count[picture.Published])
 			assert.Positive(t, count[picture.Delivered])
-			if m := run.result.Messages; m != nil && p.Name != "backup" && s.Name != "queue-swarm" {
+			if m := run.Result.Messages; m != nil && p.Name != "backup" && s.Name != "queue-swarm" {
 				assert.Equal(t, m.Dead, count[picture.DeadLettered])
-				for _, part := range partsAt(run.closeUp.Picture, len(run.Steps())-1) {
+				for _, part := range partsAt(run.CloseUp.Picture, len(run.Steps())-1) {
 					item, ok := part.(picture.Item)
 					assert.False(t, ok && strings.HasPrefix(item.Box, "queue"), "the queues are drained, but the view shows %v", item)
 				}
@@ -224,5 +227,5 @@ func TestQueueViewAgreesWithCheckers(t *testing.T) {
 
 func TestMQTTLatency(t *testing.T) {
 	run := recordLink(t, "mqtt-playground/mqtt/1?v=5&faults=action,at=2s,target=C1,do=publish+1")
-	assert.Equal(t, 40*time.Millisecond, run.result.Operations[1].Latency(), "two hops of 20 ms")
+	assert.Equal(t, 40*time.Millisecond, run.Result.Operations[1].Latency(), "two hops of 20 ms")
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/testflags"
 )
 
@@ -39,9 +40,9 @@ func compareContinuedRuns(t *testing.T, runs int) {
 			link = strings.Replace(link, "?", fmt.Sprintf("%d?", number), 1) // vary the seed
 		}
 		for range 1 + number%3 {
-			before := call[Recording](t, &e, "run", map[string]any{"link": link, "soon": true})
+			before := call[recording.Recording](t, &e, "run", map[string]any{"link": link, "soon": true})
 			at := time.Duration(draw.Int64N(int64(before.Length)))
-			for call[Progress](t, &e, "work", map[string]any{"link": link, "at": at}).More {
+			for call[workProgress](t, &e, "work", map[string]any{"link": link, "at": at}).More {
 			}
 			q := request{Kind: actions[draw.IntN(len(actions))].Kind, Server: draw.IntN(3), Peer: 3, OneWay: number%2 == 0}
 			if q.Kind == "request" {
@@ -56,11 +57,11 @@ func compareContinuedRuns(t *testing.T, runs int) {
 			if len(e.prepared) < prepared {
 				continued++
 			}
-			var after Recording
+			var after recording.Recording
 			require.NoError(t, json.Unmarshal(answer, &after))
 			link = after.Link
 		}
-		l, err := ParseLink(link)
+		l, err := recording.ParseLink(link)
 		require.NoError(t, err)
 		fresh, err := l.Record()
 		require.NoError(t, err)
@@ -98,12 +99,12 @@ func TestIncrementalRecording(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
 	ask := map[string]any{"link": "leader-crash/raft/7?v=5&at=election", "soon": true}
-	begin := call[Recording](t, &e, "run", ask)
+	begin := call[recording.Recording](t, &e, "run", ask)
 	assert.Greater(t, begin.Recorded, begin.Position.At)
 	assert.Equal(t, "unknown", begin.Verdict)
-	var end Progress
+	var end workProgress
 	for end.Recording == nil {
-		end = call[Progress](t, &e, "work", ask)
+		end = call[workProgress](t, &e, "work", ask)
 		require.True(t, end.More)
 	}
 	assert.Zero(t, end.Recording.Recorded)
@@ -112,6 +113,6 @@ func TestIncrementalRecording(t *testing.T) {
 
 	// Removing a fault must work even if the engine has not started the run.
 	ask = map[string]any{"link": "leader-crash/raft/7?v=5&faults=crash,start=1s,target=S1", "index": 1, "soon": true}
-	without := call[Recording](t, new(Engine), "remove", ask)
+	without := call[recording.Recording](t, new(Engine), "remove", ask)
 	assert.Equal(t, "leader-crash/raft/7?v=5", without.Link)
 }

@@ -10,30 +10,31 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/node"
 )
 
 // beginning records a link's run up to the given time, and returns all its events.
-func beginning(t *testing.T, link string, until time.Duration) (*Run, Detail) {
+func beginning(t *testing.T, link string, until time.Duration) (*recording.Run, recording.Detail) {
 	t.Helper()
-	l, err := ParseLink(link)
+	l, err := recording.ParseLink(link)
 	require.NoError(t, err)
 	cached, err := new(Engine).run(l)
 	require.NoError(t, err)
 	r := cached.recordPast(until)
-	return r, r.Detail(1, r.eventAt(until))
+	return r, r.Detail(1, r.EventAt(until))
 }
 
-func leaderOf(t *testing.T, r *Run) Mark {
+func leaderOf(t *testing.T, r *recording.Run) recording.Mark {
 	t.Helper()
-	i := slices.IndexFunc(r.Marks, func(m Mark) bool { return m.Kind == "election" })
+	i := slices.IndexFunc(r.Marks, func(m recording.Mark) bool { return m.Kind == "election" })
 	require.GreaterOrEqual(t, i, 0)
 	return r.Marks[i]
 }
 
 // lastInsight returns the last internal state that d reports for a server.
-func lastInsight(d Detail, server int) (last runrecord.InsightChange) {
+func lastInsight(d recording.Detail, server int) (last runrecord.InsightChange) {
 	for _, in := range d.Insights {
 		if in.Server == server {
 			last = in
@@ -47,7 +48,7 @@ func TestSandboxUsesBasicRaft(t *testing.T) {
 	for _, e := range d.Events {
 		assert.Contains(t, []string{"", "RequestVote", "RequestVoteReply", "AppendEntries", "AppendEntriesReply", "election timer", "heartbeat timer", "flush timer"}, e.Name)
 	}
-	candidacies := slices.DeleteFunc(slices.Clone(r.Marks), func(m Mark) bool { return m.Kind != "timeout" })
+	candidacies := slices.DeleteFunc(slices.Clone(r.Marks), func(m recording.Mark) bool { return m.Kind != "timeout" })
 	assert.Len(t, candidacies, 1, "the first screen begins with a simple election")
 }
 
@@ -116,8 +117,8 @@ func TestWriteToBothLeaders(t *testing.T) {
 		var e Engine
 		r, _ := beginning(t, "sandbox/"+protocol+"/1?v=5", 500*time.Millisecond)
 		old := leaderOf(t, r).Server
-		act := func(link string, at time.Duration, q request) Recording {
-			return call[Recording](t, &e, "act", map[string]any{"link": link, "at": at, "action": q, "soon": true})
+		act := func(link string, at time.Duration, q request) recording.Recording {
+			return call[recording.Recording](t, &e, "act", map[string]any{"link": link, "at": at, "action": q, "soon": true})
 		}
 		split := act("sandbox/"+protocol+"/1?v=5", 500*time.Millisecond, request{Kind: "split", Server: old, With: []int{(old + 1) % 5}})
 		assert.Len(t, split.Faults[0].Links, 12)

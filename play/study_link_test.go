@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/study"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
@@ -31,7 +32,7 @@ func assertOpens(t *testing.T, table *study.Table, point int, part string) {
 	require.NoError(t, err)
 	written, err := linkTo(e)
 	require.NoError(t, err)
-	link, err := ParseLink(written.String())
+	link, err := recording.ParseLink(written.String())
 	require.NoError(t, err)
 	s, p, err := link.Setting()
 	require.NoError(t, err, link)

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
-	"quorumlab/play"
 	"quorumlab/play/site"
 )
 
@@ -113,6 +113,6 @@ func (c *coordinator) record(ctx context.Context) {
 func (c *coordinator) status() ([]byte, error) {
 	c.lock.Lock()
 	defer c.lock.Unlock()
-	_, err := play.ParseLink(fmt.Sprintf("%s/%s/1", c.job.Scenario, c.job.Protocol))
+	_, err := recording.ParseLink(fmt.Sprintf("%s/%s/1", c.job.Scenario, c.job.Protocol))
 	return json.Marshal(status{c.job.Seeds, c.points, c.merged(), err == nil && len(c.job.Set) == 0})
 }

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
-	"quorumlab/play"
 	"quorumlab/sim"
 )
 
@@ -91,7 +91,7 @@ func (l labels) showService(run *recordedRun) {
 		return machine
 	}
 	r.Servers = append(r.Servers, l.service)
-	r.Roles = append(r.Roles, []play.Turn{{Up: true}})
+	r.Roles = append(r.Roles, []recording.Turn{{Up: true}})
 	for i := range run.Details {
 		d := &run.Details[i]
 		d.Base = append(d.Base, runrecord.ServerState{Event: -1, Server: index, View: runrecord.View{Up: true}, Text: l.service})

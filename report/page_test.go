@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
-	"quorumlab/play"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -60,7 +60,7 @@ func writtenReport(t *testing.T, r *lab.Result, w lab.Window) (page string, run 
 }
 
 // eventsOf returns a recording's events, and checks that they are contiguous.
-func eventsOf(t *testing.T, run recordedRun) (first uint64, events []play.Event) {
+func eventsOf(t *testing.T, run recordedRun) (first uint64, events []recording.Event) {
 	t.Helper()
 	first = run.Details[0].First
 	for _, d := range run.Details {
@@ -72,7 +72,7 @@ func eventsOf(t *testing.T, run recordedRun) (first uint64, events []play.Event)
 }
 
 // atPosition returns the event at which a recording opens.
-func atPosition(t *testing.T, run recordedRun) play.Event {
+func atPosition(t *testing.T, run recordedRun) recording.Event {
 	first, events := eventsOf(t, run)
 	return events[run.Recording.Position.Event-first]
 }

@@ -5,19 +5,19 @@ import (
 	"html/template"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
-	"quorumlab/play"
 	"quorumlab/play/page"
 )
 
 // recordedRun is the JSON form of a run that is embedded in a page for the player. See recorded.js
 // in package page.
 type recordedRun struct {
-	Recording play.Recording `json:"recording"`
-	Details   []play.Detail  `json:"details"`
-	Cause     *shownCause    `json:"cause,omitempty"`
-	Path      *play.Path     `json:"path,omitempty"`
+	Recording recording.Recording `json:"recording"`
+	Details   []recording.Detail  `json:"details"`
+	Cause     *shownCause         `json:"cause,omitempty"`
+	Path      *recording.Path     `json:"path,omitempty"`
 }
 
 // shownCause tells the player when a failing run went wrong. See cause.js in package page.
@@ -29,11 +29,11 @@ type shownCause struct {
 
 // recordParts records a range of events from each run. The player shows the recordings side by
 // side, with a shared cursor.
-func recordParts(runs []*lab.Result, overviews []*runrecord.Overview, parts []runrecord.Stretch) (all []recordedRun, recorded []*play.Run) {
+func recordParts(runs []*lab.Result, overviews []*runrecord.Overview, parts []runrecord.Stretch) (all []recordedRun, recorded []*recording.Run) {
 	for i, s := range parts {
-		recorded = append(recorded, play.Part(runs[i], overviews[i].Times, s.First, s.Last, s.Focus))
+		recorded = append(recorded, recording.Part(runs[i], overviews[i].Times, s.First, s.Last, s.Focus))
 	}
-	command := play.CommandFor(recorded...)
+	command := recording.CommandFor(recorded...)
 	for i, run := range recorded {
 		run.Play = command
 		shown := recordedRun{Recording: run.Recording, Details: run.Details()}
@@ -96,7 +96,7 @@ const packedClass = `class="packed"`
 func (p *Pair) record(overviews []*runrecord.Overview) (template.HTML, error) {
 	parts := commonWindow(p.Results, overviews)
 	runs, _ := recordParts(p.Results, overviews, parts)
-	recording, err := pack("", runs)
+	embedded, err := pack("", runs)
 	if err != nil {
 		return "", err
 	}
@@ -110,7 +110,7 @@ func (p *Pair) record(overviews []*runrecord.Overview) (template.HTML, error) {
 	}
 	// The JSON is safe to embed: json.Marshal escapes "<", so the data cannot close the script
 	// element.
-	inside := page.Report(report) + `<script type="application/json" class="recording">` + string(recording.Data) + "</script>\n"
+	inside := page.Report(report) + `<script type="application/json" class="recording">` + string(embedded.Data) + "</script>\n"
 	packed, err := page.Pack([]byte(inside))
 	title := template.HTMLEscapeString(titleOf(p.Scenario))
 	return template.HTML(`<script type="text/plain" data-title="` + title + `" ` + packedClass + ">" + packed + "</script>"), err

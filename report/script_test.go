@@ -13,9 +13,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
-	"quorumlab/play"
 	"quorumlab/sim"
 )
 
@@ -55,7 +55,7 @@ func TestPageIncludesEveryStepOfLongScript(t *testing.T) {
 func recordedSpan(t *testing.T, page, start string) [2]time.Duration {
 	var all struct {
 		Runs []struct {
-			Details []struct{ Events []play.Event }
+			Details []struct{ Events []recording.Event }
 		}
 	}
 	require.NoError(t, json.Unmarshal(unpacked(t, page, start), &all))

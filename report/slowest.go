@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
-	"quorumlab/play"
 	"quorumlab/play/page"
 )
 
@@ -28,7 +28,7 @@ type slowest struct {
 type slowestRow struct {
 	Name, Place, Detail string
 	Time                string
-	Fill                play.Fill
+	Fill                recording.Fill
 	Bar                 template.CSS // the bar's colour and its position between request and response
 }
 
@@ -42,7 +42,7 @@ const slowestName = "slowest"
 
 // slowestPath returns the critical path of the slowest operation, or nil if the cause of its
 // latency is unknown.
-func slowestPath(run *play.Run) (p *play.Path) {
+func slowestPath(run *recording.Run) (p *recording.Path) {
 	// Finding the path calls methods on the user's servers at times when the original run did not.
 	// If a method panics, skip this section, because the user needs the rest of the report to debug
 	// the problem.
@@ -51,7 +51,7 @@ func slowestPath(run *play.Run) (p *play.Path) {
 			p = nil
 		}
 	}()
-	if p = run.CriticalPath(play.SlowestPath); p == nil || !p.IsExplained() {
+	if p = run.CriticalPath(recording.SlowestPath); p == nil || !p.IsExplained() {
 		return nil
 	}
 	return p
@@ -65,15 +65,15 @@ func (r runRenderer) recordWithSlowest(o *runrecord.Overview, s runrecord.Stretc
 	r.addCause(&first[0])
 	path := slowestPath(recorded[0])
 	if path == nil {
-		recording, err := pack("", first)
-		return []page.Recording{recording}, nil, err
+		packed, err := pack("", first)
+		return []page.Recording{packed}, nil, err
 	}
 	shown := r.describeSlowest(path, first[0].Recording)
 	around := r.stretchAround(path, o.Times)
 	if s.First <= around.First && around.Last <= s.Last {
 		first[0].Path = path
-		recording, err := pack("", first)
-		return []page.Recording{recording}, shown, err
+		packed, err := pack("", first)
+		return []page.Recording{packed}, shown, err
 	}
 	second, _ := recordParts(runs, []*runrecord.Overview{o}, []runrecord.Stretch{around})
 	second[0].Path = path
@@ -89,7 +89,7 @@ func (r runRenderer) recordWithSlowest(o *runrecord.Overview, s runrecord.Stretc
 
 // stretchAround returns the range of events that covers a critical path with a small margin,
 // limited to maxReportEvents.
-func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) runrecord.Stretch {
+func (r runRenderer) stretchAround(p *recording.Path, times []time.Duration) runrecord.Stretch {
 	margin := (p.End - p.Start) / 10
 	s := r.Result.Between(max(p.Start-margin, 0), p.End+margin, times)
 	// Include the preceding event, because playback cannot start before the first recorded event.
@@ -101,19 +101,19 @@ func (r runRenderer) stretchAround(p *play.Path, times []time.Duration) runrecor
 
 // rolesOf returns each server's roles over the whole run. The player's diagram needs them if a
 // critical path extends beyond its recording.
-func rolesOf(o *runrecord.Overview) [][]play.Turn {
-	roles := make([][]play.Turn, len(o.Tracks))
+func rolesOf(o *runrecord.Overview) [][]recording.Turn {
+	roles := make([][]recording.Turn, len(o.Tracks))
 	for server, track := range o.Tracks {
-		roles[server] = []play.Turn{}
+		roles[server] = []recording.Turn{}
 		for _, t := range track {
-			turn := play.Turn{At: t.At, Up: t.View.Up, Role: t.View.Kind, RoleName: t.View.Role, Term: t.View.Term}
+			turn := recording.Turn{At: t.At, Up: t.View.Up, Role: t.View.Kind, RoleName: t.View.Role, Term: t.View.Term}
 			roles[server] = append(roles[server], turn)
 		}
 	}
 	return roles
 }
 
-func (r runRenderer) describeSlowest(p *play.Path, run play.Recording) *slowest {
+func (r runRenderer) describeSlowest(p *recording.Path, run recording.Recording) *slowest {
 	length := p.End - p.Start
 	shown := &slowest{
 		Title:      "The slowest operation",
@@ -125,7 +125,7 @@ func (r runRenderer) describeSlowest(p *play.Path, run play.Recording) *slowest 
 	if r.Result.Messages != nil {
 		shown.Title = "The slowest message"
 	}
-	row := func(part play.PathPart, after, takes time.Duration) slowestRow {
+	row := func(part recording.PathPart, after, takes time.Duration) slowestRow {
 		percent := func(d time.Duration) float64 { return 100 * d.Seconds() / length.Seconds() }
 		bar := fmt.Sprintf("background-color: %s; margin-left: %.2f%%; width: %.2f%%", part.Fill.Colour, percent(after), percent(takes))
 		return slowestRow{Name: part.Name, Time: inMilliseconds(takes), Fill: part.Fill, Bar: template.CSS(bar)}
@@ -134,7 +134,7 @@ func (r runRenderer) describeSlowest(p *play.Path, run play.Recording) *slowest 
 		shown.Parts = append(shown.Parts, row(part, 0, part.Time))
 	}
 	for _, step := range p.Steps[:min(len(p.Steps), maxSteps)] {
-		part := p.Parts[slices.IndexFunc(p.Parts, func(part play.PathPart) bool { return part.Name == step.Part })]
+		part := p.Parts[slices.IndexFunc(p.Parts, func(part recording.PathPart) bool { return part.Name == step.Part })]
 		one := row(part, step.Start-p.Start, step.End-step.Start)
 		one.Place = machineName(run, step.From)
 		if step.To != step.From {
@@ -146,7 +146,7 @@ func (r runRenderer) describeSlowest(p *play.Path, run play.Recording) *slowest 
 	return shown
 }
 
-func machineName(run play.Recording, machine int) string {
+func machineName(run recording.Recording, machine int) string {
 	switch {
 	case machine < 0:
 		return ""

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/study"
 	"quorumlab/internal/study/critical"
 	"quorumlab/internal/study/figure"
@@ -115,7 +116,7 @@ func TestComponentColoursMatchFigures(t *testing.T) {
 	var choices struct {
 		Parts []struct {
 			Name string
-			play.Fill
+			recording.Fill
 		}
 	}
 	answer, err := new(play.Engine).Call("study-choices", nil)

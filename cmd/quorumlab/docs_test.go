@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/docs"
 	"quorumlab/internal/testing/testflags"
-	"quorumlab/play"
 )
 
 var update = flag.Bool("update", false, "regenerate the sample outputs and figures in the documentation")
@@ -104,7 +104,7 @@ func checkCommand(t *testing.T, line []string, where any) {
 	words = append(words, "NAME") // a placeholder that the reader replaces
 	for _, name := range names {
 		if strings.Contains(name, "/") {
-			_, err := play.ParseLink(strings.Trim(name, "'"))
+			_, err := recording.ParseLink(strings.Trim(name, "'"))
 			assert.NoError(t, err, "%v", where)
 			continue
 		}

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/text/intflag"
 	"quorumlab/lab"
-	"quorumlab/play"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -86,7 +86,7 @@ func (p *position) Set(text string) error {
 		p.text, *p.at = "", at
 		return nil
 	}
-	if _, err := play.ParseLink("steady/raft/1?at=" + text); err != nil {
+	if _, err := recording.ParseLink("steady/raft/1?at=" + text); err != nil {
 		return errors.New("want a time such as 2.1s, or a position such as election:2, crash, fault:2 or end:2")
 	}
 	p.text = text
@@ -100,7 +100,7 @@ func (f *artifactFlags) find(r *lab.Result) (lab.Window, error) {
 	if f.at.text == "" {
 		return w, nil
 	}
-	at, err := play.Record(r.Scenario, r.Protocol, r.Seed).Find(f.at.text)
+	at, err := recording.Record(r.Scenario, r.Protocol, r.Seed).Find(f.at.text)
 	if err != nil {
 		return w, fmt.Errorf("--%w", err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/play"
 	"quorumlab/play/site"
 )
@@ -53,13 +54,13 @@ any web server, or open index.html directly. --out requires the Go toolchain.`,
 				handler = site.HandlerOf(os.DirFS(page))
 			}
 			if len(arguments) > 0 && isFile(arguments[0]) {
-				link, recording, err := openFile(c, arguments[0], at, patches)
+				link, replayed, err := openFile(c, arguments[0], at, patches)
 				if err != nil {
 					return err
 				}
 				arguments = []string{link}
-				if recording != nil {
-					handler, arguments = recording, nil
+				if replayed != nil {
+					handler, arguments = replayed, nil
 				}
 			}
 			hash, err := urlFragment(arguments, at)
@@ -96,7 +97,7 @@ func urlFragment(arguments []string, at string) (string, error) {
 		if at == "" {
 			return "", nil
 		}
-		return "#?at=" + at, play.CheckPosition(at)
+		return "#?at=" + at, recording.CheckPosition(at)
 	}
 	if step, err := play.StepLink(arguments[0]); step != "" || err != nil {
 		if at != "" {
@@ -105,14 +106,14 @@ func urlFragment(arguments []string, at string) (string, error) {
 		return "#" + step, err
 	}
 	var links []string
-	for i, text := range strings.Split(arguments[0], play.Versus) {
-		link, err := play.ParseLink(text)
+	for i, text := range strings.Split(arguments[0], recording.Versus) {
+		link, err := recording.ParseLink(text)
 		if err != nil {
 			return "", err
 		}
 		if i == 0 && at != "" {
 			link.At = at
-			if _, err := play.ParseLink(link.String()); err != nil {
+			if _, err := recording.ParseLink(link.String()); err != nil {
 				return "", err
 			}
 		}
@@ -121,14 +122,14 @@ func urlFragment(arguments []string, at string) (string, error) {
 		}
 		links = append(links, link.String())
 	}
-	return "#" + strings.Join(links, play.Versus), nil
+	return "#" + strings.Join(links, recording.Versus), nil
 }
 
 // printLinkNotes prints the note of each run that a link identifies. The player's own note does not
 // list the translated settings, because its URL already contains the result.
 func printLinkNotes(c *cobra.Command, argument string) {
-	for text := range strings.SplitSeq(argument, play.Versus) {
-		if link, err := play.ParseLink(text); err == nil {
+	for text := range strings.SplitSeq(argument, recording.Versus) {
+		if link, err := recording.ParseLink(text); err == nil {
 			printNote(c, link.Note())
 		}
 	}

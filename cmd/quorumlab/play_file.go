@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/text/userfile"
 	"quorumlab/lab"
-	"quorumlab/play"
 	"quorumlab/play/site"
 	"quorumlab/sim"
 )
@@ -29,11 +29,11 @@ func isFile(argument string) bool {
 // openFile prepares a replay file or fault schedule for the player. It returns a link if the run
 // can be expressed as a link. Otherwise it returns a handler that serves a recording of the run,
 // centred on the position at or, by default, on the violation.
-func openFile(c *cobra.Command, path, at, patches string) (link string, recording http.Handler, err error) {
+func openFile(c *cobra.Command, path, at, patches string) (link string, replayed http.Handler, err error) {
 	if faults, isSchedule, err := scheduleIn(path); isSchedule || err != nil {
 		// A fault schedule does not specify a scenario, so use the playground scenario, which
 		// injects no other faults.
-		quiet := play.NewLink("playground", lab.Raft.Name, 1)
+		quiet := recording.NewLink("playground", lab.Raft.Name, 1)
 		quiet.Faults = faults
 		return quiet.String(), nil, err
 	}

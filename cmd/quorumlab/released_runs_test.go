@@ -14,9 +14,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
-	"quorumlab/play"
 )
 
 // This file opens the links and replay files of earlier releases. Each must keep its settings and
@@ -105,7 +105,7 @@ func TestReleasedLinks(t *testing.T) {
 // checkLink runs a link. The faults and configuration that the scenario generates may have changed,
 // but those that the link lists must be part of the run.
 func checkLink(t *testing.T, saved releasedRun) {
-	link, err := play.ParseLink(saved.Link)
+	link, err := recording.ParseLink(saved.Link)
 	require.NoError(t, err)
 	_, isTranslated := translatedLinks[saved.Link]
 	if !isTranslated {

@@ -11,20 +11,20 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/linearizability"
 	"quorumlab/node"
-	"quorumlab/play"
 )
 
 // opened is a recorded run, together with the position that its link specifies.
 type opened struct {
-	*play.Run
-	at play.Position
+	*recording.Run
+	at recording.Position
 }
 
 func open(t *testing.T, text string) opened {
-	l, err := play.ParseLink(text)
+	l, err := recording.ParseLink(text)
 	require.NoError(t, err)
 	r, err := l.Record()
 	require.NoError(t, err, text)
@@ -60,7 +60,7 @@ func (o opened) completed(from, to time.Duration) (count int) {
 }
 
 // mark returns the last event marker of the given kind at or before the position.
-func (o opened) mark(kind string) (last play.Mark) {
+func (o opened) mark(kind string) (last recording.Mark) {
 	for _, m := range o.Marks {
 		if m.Kind == kind && m.Event <= o.at.Event {
 			last = m

@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
-	"quorumlab/play"
 )
 
 // whenFlags holds the flags of the when command.
@@ -87,7 +87,7 @@ func failingRun(c *cobra.Command, argument string) (f lab.Replay, s lab.Scenario
 	if isFile(argument) {
 		return readReplay(argument)
 	}
-	link, err := play.ParseLink(argument)
+	link, err := recording.ParseLink(argument)
 	if err != nil {
 		return f, s, p, err
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/play"
@@ -93,7 +94,7 @@ const probeInterval = 20 * time.Millisecond
 // witnessRun performs the run that a link identifies, and probes it until the given time.
 func witnessRun(t *testing.T, link string, until time.Duration) (*witness, *lab.Result) {
 	t.Helper()
-	l, err := play.ParseLink(link)
+	l, err := recording.ParseLink(link)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,6 @@ import (
 
 	"quorumlab/lab"
 	"quorumlab/node"
-	"quorumlab/play"
 	"quorumlab/play/site"
 	"quorumlab/raft"
 	"quorumlab/rsm"
@@ -128,7 +127,7 @@ func TestPlayerKeys(t *testing.T) {
 
 // The page resolves a link's position to the same event and time as package play does.
 func TestPlayerPositions(t *testing.T) {
-	link, err := play.ParseLink("leader-crash/raft/7?v=5")
+	link, err := recording.ParseLink("leader-crash/raft/7?v=5")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -261,21 +260,21 @@ func TestPlayerExplainsInvalidLink(t *testing.T) {
 // recording contains prerecorded runs, which a page can play without the engine.
 type recording struct {
 	name string
-	runs []*play.Run
+	runs []*recording.Run
 }
 
 // recorded writes a copy of the player that embeds the recordings.
 func recorded(t *testing.T, all ...recording) string {
 	t.Helper()
 	type run struct {
-		Recording play.Recording `json:"recording"`
-		Details   []play.Detail  `json:"details"`
+		Recording recording.Recording `json:"recording"`
+		Details   []recording.Detail  `json:"details"`
 	}
 	var scripts strings.Builder
 	for _, one := range all {
 		var runs []run
 		for _, r := range one.runs {
-			runs = append(runs, run{r.Recording, []play.Detail{r.Detail(1, 1000), r.Detail(1001, 2000)}})
+			runs = append(runs, run{r.Recording, []recording.Detail{r.Detail(1, 1000), r.Detail(1001, 2000)}})
 		}
 		text, err := json.Marshal(map[string]any{"runs": runs})
 		if err != nil {
@@ -309,7 +308,7 @@ func TestPlayerRecording(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Title, s.Story, s.Duration = name, name, 3*time.Second
-	ctx := visit(t, recorded(t, recording{runs: []*play.Run{play.Record(s, lab.Raft, 7)}}))
+	ctx := visit(t, recorded(t, recording{runs: []*recording.Run{recording.Record(s, lab.Raft, 7)}}))
 	if got := ask[string](t, ctx, `document.querySelector("#runs h2").textContent`); !strings.HasSuffix(got, name) {
 		t.Errorf("the title is %q", got)
 	}
@@ -342,7 +341,7 @@ func TestPlayerShowsCustomServerState(t *testing.T) {
 	own := lab.Protocol{Name: "own", Family: "Own", Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler { return prose{raft.New(env, raft.DefaultConfig(servers), machine())} }
 	}}
-	ctx := visit(t, recorded(t, recording{runs: []*play.Run{play.Record(s, own, 7)}}))
+	ctx := visit(t, recorded(t, recording{runs: []*recording.Run{recording.Record(s, own, 7)}}))
 	press(t, ctx, "1")
 	const want = "chair of 2|backlog [3 4]|state 5 guests"
 	if got := ask[string](t, ctx, `[...document.querySelectorAll("#facts dl:first-child > div")].slice(0, 3).map(d => [...d.children].map(e => e.textContent).join(" ")).join("|")`); got != want {
@@ -357,8 +356,8 @@ func TestPlayerRecordings(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Duration = 3 * time.Second
-	raft, paxos := play.Record(s, lab.Raft, 7), play.Record(s, lab.Paxos, 7)
-	ctx := visit(t, recorded(t, recording{"Raft, 100 %", []*play.Run{raft}}, recording{`"Raft" & Paxos?`, []*play.Run{raft, paxos}}))
+	raft, paxos := recording.Record(s, lab.Raft, 7), recording.Record(s, lab.Paxos, 7)
+	ctx := visit(t, recorded(t, recording{"Raft, 100 %", []*recording.Run{raft}}, recording{`"Raft" & Paxos?`, []*recording.Run{raft, paxos}}))
 	press(t, ctx, "e")
 	await(t, ctx, `play.state.runs.length === 1 && location.hash.endsWith("at=election")`)
 	do(t, ctx, typeInto("#scenario", kb.ArrowDown+kb.Enter))

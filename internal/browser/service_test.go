@@ -14,8 +14,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
-	"quorumlab/play"
 	"quorumlab/play/page"
 	"quorumlab/play/site"
 )
@@ -130,7 +130,7 @@ func TestRecordedQueue(t *testing.T) {
 	for _, e := range closeUp.Events {
 		times = append(times, e.At)
 	}
-	part := play.Part(result, times, 1500, 3500, times[1499])
+	part := recording.Part(result, times, 1500, 3500, times[1499])
 	data, err := json.Marshal(map[string]any{"runs": []any{map[string]any{"recording": part.Recording, "details": part.Details()}}})
 	if err != nil {
 		t.Fatal(err)

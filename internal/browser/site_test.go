@@ -14,8 +14,8 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/lab"
-	"quorumlab/play"
 	"quorumlab/play/site"
 )
 
@@ -132,7 +132,7 @@ func TestWebAssemblyMatchesNativeRuns(t *testing.T) {
 		links = append(links, linkFor(seed))
 	}
 	for _, link := range links {
-		l, err := play.ParseLink(link)
+		l, err := recording.ParseLink(link)
 		if err != nil {
 			t.Fatal(err)
 		}

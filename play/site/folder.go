@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/play"
 	"quorumlab/play/page"
@@ -107,16 +108,21 @@ func initialResponses() ([]byte, error) {
 		responses[name+" "+arguments] = response
 		return errors.Join(err, json.Unmarshal(response, result))
 	}
-	var c play.Catalogue
+	var c struct {
+		Scenarios []struct {
+			Name      string
+			Protocols []string
+		}
+	}
 	if err := call(&c, "catalogue", "{}"); err != nil {
 		return nil, err
 	}
-	first := fmt.Sprintf(`"link":"%s"`, play.NewLink(c.Scenarios[0].Name, c.Scenarios[0].Protocols[0], 1))
-	var r play.Recording
+	first := fmt.Sprintf(`"link":"%s"`, recording.NewLink(c.Scenarios[0].Name, c.Scenarios[0].Protocols[0], 1))
+	var r recording.Recording
 	if err := call(&r, "run", "{"+first+`,"soon":true}`); err != nil {
 		return nil, err
 	}
-	var d play.Detail
+	var d recording.Detail
 	err := call(&d, "detail", fmt.Sprintf(`{%s,"first":1,"last":%d,"soon":%t}`, first, min(r.Chunk, r.Events), r.Recorded > 0))
 	if err != nil {
 		return nil, err

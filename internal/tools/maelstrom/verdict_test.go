@@ -18,7 +18,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/play"
+	"quorumlab/internal/draw/recording"
 )
 
 // These nodes are unusual but correct, so our additional rules must not report them.
@@ -345,18 +345,18 @@ func TestHTMLReportUsesNodeNames(t *testing.T) {
 	require.NoError(t, err)
 	var player struct {
 		Runs []struct {
-			Recording play.Recording
-			Details   []struct{ Events []play.Event }
+			Recording recording.Recording
+			Details   []struct{ Events []recording.Event }
 		}
 	}
 	require.NoError(t, json.NewDecoder(unpacked).Decode(&player))
-	recording, events := player.Runs[0].Recording, player.Runs[0].Details[0].Events
-	assert.Equal(t, []string{"left", "right", "seq-kv"}, recording.Servers)
-	assert.Equal(t, []string{"c1", "c2", "c3", "c4"}, recording.Clients)
-	assert.NotRegexp(t, `\bS\d`, string(encode(recording)))
-	write := events[slices.IndexFunc(events, func(e play.Event) bool { return e.Kind == "delivered" && e.Name == "write" })]
+	shown, events := player.Runs[0].Recording, player.Runs[0].Details[0].Events
+	assert.Equal(t, []string{"left", "right", "seq-kv"}, shown.Servers)
+	assert.Equal(t, []string{"c1", "c2", "c3", "c4"}, shown.Clients)
+	assert.NotRegexp(t, `\bS\d`, string(encode(shown)))
+	write := events[slices.IndexFunc(events, func(e recording.Event) bool { return e.Kind == "delivered" && e.Name == "write" })]
 	assert.Equal(t, 2, write.Machine)
 	assert.Contains(t, write.Text, `"S1"`, "text written by a node must not be rewritten")
-	lost := events[slices.IndexFunc(events, func(e play.Event) bool { return e.Kind == "dropped" })]
+	lost := events[slices.IndexFunc(events, func(e recording.Event) bool { return e.Kind == "dropped" })]
 	assert.Equal(t, lost.At, recording.Position.At)
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/study"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/tools/lookup"
 	"quorumlab/lab"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
-	"quorumlab/play"
 	"quorumlab/sim"
 )
 
@@ -129,7 +129,7 @@ func TestAllWaysToApplySettingAreEquivalent(t *testing.T) {
 				require.NoError(t, err)
 				r := lab.Run(command, lab.Paxos, 1)
 				assert.Equal(t, want, meaningOf(r), "--set")
-				link, err := play.ParseLink(r.Link())
+				link, err := recording.ParseLink(r.Link())
 				require.NoError(t, err)
 				linked, _, err := link.Setting()
 				require.NoError(t, err)

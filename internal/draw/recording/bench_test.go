@@ -1,4 +1,4 @@
-package play
+package recording
 
 import (
 	"testing"
@@ -35,7 +35,7 @@ func BenchmarkRecord(b *testing.B) {
 				if err != nil {
 					b.Fatal(err)
 				}
-				r.Detail(r.Events/2, r.Events/2+chunk)
+				r.Detail(r.Events/2, r.Events/2+ChunkEvents)
 			}
 			took := cputime.Total() - began
 			b.ReportMetric(took.Seconds()/alone.Seconds(), "x-run")

@@ -1,4 +1,4 @@
-package play
+package recording
 
 import "quorumlab/internal/study/critical"
 
@@ -25,16 +25,16 @@ func fillOf(part critical.Part) Fill {
 	return Fill{partColours[series%len(partColours)], partPatterns[series/len(partColours)%len(partPatterns)]}
 }
 
-// namedFill is the name of a latency component together with its Fill.
-type namedFill struct {
+// NamedFill is the name of a latency component together with its Fill.
+type NamedFill struct {
 	Name string `json:"name"`
 	Fill
 }
 
-// allFills returns the fill for each latency component, in the order used by bars and legends.
-func allFills() (all []namedFill) {
+// AllFills returns the fill for each latency component, in the order used by bars and legends.
+func AllFills() (all []NamedFill) {
 	for _, part := range critical.Parts() {
-		all = append(all, namedFill{string(part), fillOf(part)})
+		all = append(all, NamedFill{string(part), fillOf(part)})
 	}
 	return all
 }

@@ -1,4 +1,4 @@
-package play
+package recording
 
 import (
 	"cmp"
@@ -125,33 +125,34 @@ type Position struct {
 // Run is a [Recording] together with the recorded events, from which it produces details on demand.
 type Run struct {
 	Recording
-	result  *lab.Result
-	marks   []Mark             // all marks, including commits
-	closeUp *runrecord.CloseUp // recorded events; only a subrange if the Run was created by the Part function
-	before  uint64             // number of events that precede the recorded range
-	times   []time.Duration    // time of every event in the run
-	order   []int              // schedule index of each element of Faults
+	Result  *lab.Result
+	CloseUp *runrecord.CloseUp // recorded events; only a subrange if the Run was created by [Part]
+
+	marks  []Mark          // all marks, including commits
+	before uint64          // number of events that precede the recorded range
+	times  []time.Duration // time of every event in the run
+	order  []int           // schedule index of each element of Faults
 }
 
 // Record runs a scenario and records all of its events. Unlike [Link.Record], it accepts scenarios
 // and protocols that are not built in.
 func Record(s lab.Scenario, p lab.Protocol, seed uint64) *Run {
 	result, closeUp := lab.Record(s, p, seed)
-	return newRun(result, closeUp, 0)
+	return NewRun(result, closeUp, 0)
 }
 
-// newRun builds a Run from a recording that starts at the first event. The own argument is the
+// NewRun builds a Run from a recording that starts at the first event. The own argument is the
 // number of faults at the end of the schedule that the user added.
-func newRun(r *lab.Result, closeUp *runrecord.CloseUp, own int) *Run {
+func NewRun(r *lab.Result, closeUp *runrecord.CloseUp, own int) *Run {
 	times := make([]time.Duration, len(closeUp.Events))
 	for i := range closeUp.Events {
 		times[i] = closeUp.Events[i].At
 	}
-	return describeRun(&Run{result: r, closeUp: closeUp, times: times}, own)
+	return describeRun(&Run{Result: r, CloseUp: closeUp, times: times}, own)
 }
 
 func describeRun(run *Run, own int) *Run {
-	r, closeUp := run.result, run.closeUp
+	r, closeUp := run.Result, run.CloseUp
 	run.Recording = Recording{
 		Scenario: r.Scenario.Name, Protocol: r.Protocol.Name, Family: cmp.Or(r.Protocol.Family, r.Protocol.Name), Seed: fmt.Sprint(r.Seed),
 		Title: cmp.Or(r.Scenario.Title, r.Scenario.Name, "A run"), About: r.Scenario.Story, Fingerprint: fmt.Sprintf("%016x", r.Fingerprint),
@@ -163,14 +164,14 @@ func describeRun(run *Run, own int) *Run {
 	}
 	if r.Violation != "" {
 		run.FailedAt = r.FailedAt()
-		run.Broken = &Broken{r.Failure.Invariant, run.FailedAt, run.eventAt(run.FailedAt)}
+		run.Broken = &Broken{r.Failure.Invariant, run.FailedAt, run.EventAt(run.FailedAt)}
 		run.Why = r.Report.Explain().String()
 	}
 	for _, span := range r.BrokenSpans() {
 		run.Expected = append(run.Expected, ExpectedSpan{span.Start, span.End, span.Label})
 	}
-	run.Chunk, run.Picture = chunk, run.outline()
-	for i := 0; i < len(run.times); i += chunk {
+	run.Chunk, run.Picture = ChunkEvents, run.outline()
+	for i := 0; i < len(run.times); i += ChunkEvents {
 		run.Times = append(run.Times, run.times[i])
 	}
 	run.nameMachines()
@@ -217,45 +218,45 @@ func messagesOf(closeUp *runrecord.CloseUp) []string {
 	return names
 }
 
-// eventAt returns the number of the last event at or before the given time.
-func (r *Run) eventAt(at time.Duration) uint64 {
+// EventAt returns the number of the last event at or before the given time.
+func (r *Run) EventAt(at time.Duration) uint64 {
 	i, _ := slices.BinarySearch(r.times, at+1)
 	return uint64(i)
 }
 
 // hosts returns the user-defined server names.
-func (r *Run) hosts() hosts.Names { return r.result.Protocol.Hosts }
+func (r *Run) hosts() hosts.Names { return r.Result.Protocol.Hosts }
 
 func (r *Run) nameMachines() {
-	clients := len(r.result.Scenario.Clients)
-	for i := range r.closeUp.Events {
-		if id := r.closeUp.Events[i].Machine; !isServer(id) {
-			clients = max(clients, int(id-firstClient)+1)
+	clients := len(r.Result.Scenario.Clients)
+	for i := range r.CloseUp.Events {
+		if id := r.CloseUp.Events[i].Machine; !isServer(id) {
+			clients = max(clients, int(id-FirstClient)+1)
 		}
 	}
-	for i := range r.closeUp.Servers {
+	for i := range r.CloseUp.Servers {
 		r.Servers = append(r.Servers, r.hosts().Of(node.ID(i+1)))
 	}
 	for i := range clients {
-		r.Clients = append(r.Clients, sim.Name(firstClient+node.ID(i)))
+		r.Clients = append(r.Clients, sim.Name(FirstClient+node.ID(i)))
 	}
 }
 
-// firstClient is the node ID of client C1. All server IDs are lower.
-const firstClient = 1001
+// FirstClient is the node ID of client C1. All server IDs are lower.
+const FirstClient = 1001
 
-func isServer(id node.ID) bool { return id < firstClient }
+func isServer(id node.ID) bool { return id < FirstClient }
 
-// machine converts a node ID to the machine index used by the page. The zero ID maps to -1.
-func (r *Run) machine(id node.ID) int {
+// MachineIndex converts a node ID to the machine index used by the page. The zero ID maps to -1.
+func (r *Run) MachineIndex(id node.ID) int {
 	if isServer(id) {
 		return int(id) - 1
 	}
-	return r.closeUp.Servers + int(id-firstClient)
+	return r.CloseUp.Servers + int(id-FirstClient)
 }
 
 func (r *Run) addFaults(own int) {
-	faults := r.result.Faults
+	faults := r.Result.Faults
 	r.Faults = []Fault{}
 	for i, f := range faults {
 		if !sim.TraitsOf(f).Marker {
@@ -269,14 +270,14 @@ func (r *Run) addFaults(own int) {
 	})
 	for n, i := range r.order {
 		f, t := faults[i], sim.TraitsOf(faults[i])
-		start, end := r.result.FaultSpan(f)
+		start, end := r.Result.FaultSpan(f)
 		_, onlyDelays := faultfield.As[sim.SlowNetwork](f)
 		keepsLinks := onlyDelays || t.ByType || t.Duplicates
-		shown := Fault{n + 1, f.Kind(), r.result.FaultLabel(f), r.hosts().Replace(f.String()), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, keepsLinks, t.Pauses, t.Damages || t.Lies}
+		shown := Fault{n + 1, f.Kind(), r.Result.FaultLabel(f), r.hosts().Replace(f.String()), start, end, []int{}, r.repairedBy(f), i >= len(faults)-own, t.Repairs, t.Affects, keepsLinks, t.Pauses, t.Damages || t.Lies}
 		named, _ := sim.TargetOf(f).Machines()
-		if a := slices.IndexFunc(r.closeUp.Affected, func(a runrecord.Affected) bool { return a.Fault == f }); a >= 0 {
-			named = r.closeUp.Affected[a].Servers
-			links := r.closeUp.Affected[a].Links
+		if a := slices.IndexFunc(r.CloseUp.Affected, func(a runrecord.Affected) bool { return a.Fault == f }); a >= 0 {
+			named = r.CloseUp.Affected[a].Servers
+			links := r.CloseUp.Affected[a].Links
 			if t.ByType && len(links) == len(r.Servers)*(len(r.Servers)-1) {
 				links = nil // the fault targets message types rather than specific links
 			}
@@ -315,3 +316,18 @@ func (r *Run) repairedBy(f sim.Fault) [][2]int {
 func includesServer(t sim.Target, server int) bool {
 	return t == "" || t == sim.All || t.Includes(sim.Machine(node.ID(server+1)))
 }
+
+// Target converts a machine index, as used by the page, to a fault target.
+func (r *Run) Target(machine int) (sim.Target, error) {
+	switch servers := len(r.Servers); {
+	case machine >= 0 && machine < servers:
+		return sim.Machine(node.ID(machine + 1)), nil
+	case machine >= servers && machine < servers+len(r.Clients):
+		return sim.Machine(FirstClient + node.ID(machine-servers)), nil
+	}
+	return "", fmt.Errorf("there is no machine %d", machine)
+}
+
+// ScheduleIndex returns the position in the run's fault schedule of the fault with the given
+// [Fault.Index].
+func (r *Run) ScheduleIndex(fault int) int { return r.order[fault-1] }

@@ -1,4 +1,4 @@
-package play
+package recording
 
 import (
 	"cmp"
@@ -48,15 +48,15 @@ func marksOf(r *Run) []Mark {
 		if text != "" && server >= 0 {
 			text = r.Servers[server] + " " + text
 		}
-		marks = append(marks, Mark{At: r.closeUp.Events[event].At, Event: r.before + uint64(event+1), Kind: string(kind), Server: server, Text: text})
+		marks = append(marks, Mark{At: r.CloseUp.Events[event].At, Event: r.before + uint64(event+1), Kind: string(kind), Server: server, Text: text})
 	}
 	marker := narrator.NewMarker(r.hosts())
-	for i, s := range r.closeUp.Base {
+	for i, s := range r.CloseUp.Base {
 		if r.before > 0 {
 			marker.Resume(node.ID(i+1), s.View.Kind, s.View.Committed)
 		}
 	}
-	for _, s := range r.closeUp.States {
+	for _, s := range r.CloseUp.States {
 		if mark := marker.OfRole(node.ID(s.Server+1), s.View.Kind); mark.Kind != "" {
 			add(s.Event, mark.Kind, s.Server, mark.Text+": "+s.View.Label())
 		}
@@ -65,8 +65,8 @@ func marksOf(r *Run) []Mark {
 			marks[len(marks)-1].entry = s.View.Committed
 		}
 	}
-	for i := range r.closeUp.Events {
-		e := &r.closeUp.Events[i]
+	for i := range r.CloseUp.Events {
+		e := &r.CloseUp.Events[i]
 		switch mark := marker.OfEvent(e); {
 		case mark.Kind == narrator.Fault:
 			add(i, mark.Kind, -1, mark.Text)

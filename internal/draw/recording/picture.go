@@ -1,4 +1,4 @@
-package play
+package recording
 
 import (
 	"sort"
@@ -33,10 +33,10 @@ type Scene struct {
 // Steps returns the sequence of events in the run's queue, log or MQTT broker. It returns nil if
 // the run has no such service.
 func (r *Run) Steps() []picture.Step {
-	if r.closeUp.Picture == nil {
+	if r.CloseUp.Picture == nil {
 		return nil
 	}
-	return r.closeUp.Picture.Steps
+	return r.CloseUp.Picture.Steps
 }
 
 // stepsOf returns the half-open range of diagram steps needed to animate the events from first to
@@ -50,12 +50,12 @@ func (r *Run) stepsOf(first, last uint64) (begin, end int) {
 }
 
 func (r *Run) outline() *Outline {
-	if r.closeUp.Picture == nil {
+	if r.CloseUp.Picture == nil {
 		return nil
 	}
-	begin, end := r.stepsOf(r.before+1, r.before+uint64(len(r.closeUp.Events)))
-	o := &Outline{First: begin, Opening: r.closeUp.Picture.Opening, Ladder: r.closeUp.Picture.Ladder}
-	o.Inside = r.result.Violation != "" && r.result.Failure.Judge == lab.Inside
+	begin, end := r.stepsOf(r.before+1, r.before+uint64(len(r.CloseUp.Events)))
+	o := &Outline{First: begin, Opening: r.CloseUp.Picture.Opening, Ladder: r.CloseUp.Picture.Ladder}
+	o.Inside = r.Result.Violation != "" && r.Result.Failure.Judge == lab.Inside
 	for _, s := range r.Steps()[begin:end] {
 		o.Events, o.Messages = append(o.Events, s.Event), append(o.Messages, s.Message)
 	}
@@ -63,12 +63,12 @@ func (r *Run) outline() *Outline {
 }
 
 func (r *Run) scene(first, last uint64) *Scene {
-	if r.closeUp.Picture == nil {
+	if r.CloseUp.Picture == nil {
 		return nil
 	}
 	begin, end := r.stepsOf(first, last)
 	s := &Scene{First: begin, Steps: r.Steps()[begin:end]}
-	for _, p := range r.closeUp.Picture.Parts {
+	for _, p := range r.CloseUp.Picture.Parts {
 		if p.From >= end {
 			break
 		}

@@ -1,4 +1,4 @@
-package play
+package recording
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 	"quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab"
+	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"
@@ -56,8 +57,8 @@ type Event struct {
 	Repairs sim.Part `json:"repairs,omitempty"`
 }
 
-// chunk is the number of events in each Detail that the page requests.
-const chunk = 1000
+// ChunkEvents is the number of events in each Detail that the page requests.
+const ChunkEvents = 1000
 
 // maxDetailEvents is the maximum number of events in a Detail.
 const maxDetailEvents = 10_000
@@ -65,17 +66,17 @@ const maxDetailEvents = 10_000
 // Detail describes the events numbered first to last. The range is clamped to the events that are
 // in memory, and to at most 10,000 events.
 func (r *Run) Detail(first, last uint64) Detail {
-	last = min(last, r.before+uint64(len(r.closeUp.Events)))
+	last = min(last, r.before+uint64(len(r.CloseUp.Events)))
 	first = max(min(first, last), r.before+1)
 	last = min(last, first+maxDetailEvents-1)
 	d := Detail{First: first, Last: last, SentAt: make(map[uint64]time.Duration), Events: []Event{}, States: []runrecord.ServerState{}, Entries: []runrecord.EntryChange{}, Operations: []Operation{}}
 	begin, end := int(first-1-r.before), int(last-r.before)
-	for i := range r.closeUp.Events[begin:end] {
+	for i := range r.CloseUp.Events[begin:end] {
 		d.Events = append(d.Events, r.event(begin+i))
 	}
 	r.addSentAt(&d, begin)
-	d.Base = slices.Clone(r.closeUp.Base)
-	for _, s := range r.closeUp.States {
+	d.Base = slices.Clone(r.CloseUp.Base)
+	for _, s := range r.CloseUp.States {
 		switch {
 		case s.Event >= end:
 		case s.Event < begin:
@@ -99,8 +100,10 @@ func (r *Run) Detail(first, last uint64) Detail {
 // addValuesRead adds the returned value to the description of each read response. Without the
 // value, a stale read would look like any other read.
 func (r *Run) addValuesRead(d *Detail) {
-	for _, o := range r.result.Operations {
-		if o.Ended < d.Events[0].At || o.Ended > d.Events[len(d.Events)-1].At || !isRead(o) || !answered(o) {
+	for _, o := range r.Result.Operations {
+		inRange := o.Ended >= d.Events[0].At && o.Ended <= d.Events[len(d.Events)-1].At
+		completedRead := o.Input == linearizability.Read{} && o.Outcome == linearizability.OutcomeOK
+		if !inRange || !completedRead {
 			continue
 		}
 		i, _ := slices.BinarySearchFunc(d.Events, o.Ended, func(e Event, at time.Duration) int { return cmp.Compare(e.At, at) })
@@ -130,13 +133,13 @@ func (r *Run) addSentAt(d *Detail, begin int) {
 	}
 	maps.DeleteFunc(missing, func(_ uint64, missing bool) bool { return !missing })
 	for i := begin - 1; i >= 0 && len(missing) > 0; i-- {
-		if e := &r.closeUp.Events[i]; e.Kind == sim.Sent && missing[e.MessageID] {
+		if e := &r.CloseUp.Events[i]; e.Kind == sim.Sent && missing[e.MessageID] {
 			d.SentAt[e.MessageID] = e.At
 			delete(missing, e.MessageID)
 		}
 	}
 	for id := range missing {
-		if at, known := r.closeUp.SentAt[id]; known {
+		if at, known := r.CloseUp.SentAt[id]; known {
 			d.SentAt[id] = at
 		}
 	}
@@ -149,7 +152,7 @@ func (r *Run) addInsights(d *Detail, begin, end int) {
 	for i := range d.Insights {
 		d.Insights[i].Event, d.Insights[i].Server = -1, i
 	}
-	for _, in := range r.closeUp.Insights {
+	for _, in := range r.CloseUp.Insights {
 		switch {
 		case in.Event < begin:
 			in.Event = -1
@@ -184,7 +187,7 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 		}
 	}
 	before := make(map[position]runrecord.EntryChange)
-	for _, e := range r.closeUp.Entries {
+	for _, e := range r.CloseUp.Entries {
 		if e.Event >= begin {
 			break
 		}
@@ -201,7 +204,7 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 	slices.SortFunc(d.Entries, func(a, b runrecord.EntryChange) int {
 		return cmp.Or(cmp.Compare(a.Server, b.Server), cmp.Compare(a.Place, b.Place))
 	})
-	for _, e := range r.closeUp.Entries {
+	for _, e := range r.CloseUp.Entries {
 		if e.Event >= begin && e.Event < end {
 			e.Event -= begin
 			d.Entries = append(d.Entries, e)
@@ -211,8 +214,8 @@ func (r *Run) addEntries(d *Detail, begin, end int) {
 
 // event converts the recorded event at index i to its JSON form.
 func (r *Run) event(i int) Event {
-	e := &r.closeUp.Events[i]
-	shown := Event{At: e.At, Kind: e.Kind.String(), Machine: r.machine(e.Machine), Peer: r.machine(e.Peer), ID: e.MessageID}
+	e := &r.CloseUp.Events[i]
+	shown := Event{At: e.At, Kind: e.Kind.String(), Machine: r.MachineIndex(e.Machine), Peer: r.MachineIndex(e.Peer), ID: e.MessageID}
 	switch e.Kind {
 	case sim.Sent, sim.Delivered, sim.Dropped:
 		shown.Name, shown.Text = describe.Name(e.Message), lab.MessageText(e.Message)
@@ -224,7 +227,7 @@ func (r *Run) event(i int) Event {
 		if m, ok := e.Message.(node.ContentReporter); ok {
 			shown.Beat = m.Content().Heartbeat
 		}
-		if request := r.closeUp.RequestText(e.Message); request != "" {
+		if request := r.CloseUp.RequestText(e.Message); request != "" {
 			shown.Text, shown.Plain = shown.Name+"("+request+")", "the request "+request
 		}
 		if e.Kind == sim.Dropped {
@@ -232,7 +235,7 @@ func (r *Run) event(i int) Event {
 			shown.Text += " (" + shown.Reason + ")"
 		}
 	case sim.Expired:
-		shown.Name = r.closeUp.Timers[i]
+		shown.Name = r.CloseUp.Timers[i]
 	case sim.Noted:
 		shown.Text = r.hosts().Note(e.Note)
 	case sim.FaultBegan, sim.FaultEnded:
@@ -258,13 +261,13 @@ func (r *Run) event(i int) Event {
 
 // commandText returns a human-readable description of a state machine command.
 func (r *Run) commandText(command []byte) string {
-	return cmp.Or(r.closeUp.RequestText(rsm.Request{Command: command}), fmt.Sprintf("%d bytes", len(command)))
+	return cmp.Or(r.CloseUp.RequestText(rsm.Request{Command: command}), fmt.Sprintf("%d bytes", len(command)))
 }
 
-// sending returns the event that sent the message with the given ID, or the zero Event if there is
+// SendEvent returns the event that sent the message with the given ID, or the zero Event if there is
 // none.
-func (r *Run) sending(id uint64) sim.Event {
-	for _, e := range r.closeUp.Events {
+func (r *Run) SendEvent(id uint64) sim.Event {
+	for _, e := range r.CloseUp.Events {
 		if e.Kind == sim.Sent && e.MessageID == id {
 			return e
 		}
@@ -272,7 +275,7 @@ func (r *Run) sending(id uint64) sim.Event {
 	return sim.Event{}
 }
 
-// fields formats a message's fields, with one "name: value" line per field.
-func (r *Run) fields(id uint64) string {
-	return describe.Fields(r.sending(id).Message, r.commandText)
+// MessageFields formats a message's fields, with one "name: value" line per field.
+func (r *Run) MessageFields(id uint64) string {
+	return describe.Fields(r.SendEvent(id).Message, r.commandText)
 }

@@ -1,9 +1,8 @@
-package play
+package recording
 
 import (
 	"regexp"
 	"slices"
-	"strconv"
 	"time"
 
 	"quorumlab/internal/study"
@@ -51,7 +50,7 @@ type PathPart struct {
 // CriticalPath replays the run to compute the named critical path. It returns nil if the run has no
 // such path or cannot be replayed.
 func (r *Run) CriticalPath(name string) *Path {
-	traced, err := study.Trace(r.result)
+	traced, err := study.Trace(r.Result)
 	if err != nil {
 		return nil
 	}
@@ -68,7 +67,7 @@ func (r *Run) CriticalPath(name string) *Path {
 	p := &Path{Name: name, Title: e.Title, Start: e.Path.Start, End: e.Path.End}
 	for _, s := range e.Path.Steps {
 		part := string(s.Part)
-		p.Steps = append(p.Steps, PathStep{s.Start, s.End, part, critical.DetailLabel(s.Detail), r.machine(s.From), r.machine(s.To), s.Message})
+		p.Steps = append(p.Steps, PathStep{s.Start, s.End, part, critical.DetailLabel(s.Detail), r.MachineIndex(s.From), r.MachineIndex(s.To), s.Message})
 		if !slices.ContainsFunc(p.Parts, func(known PathPart) bool { return known.Name == part }) {
 			p.Parts = append(p.Parts, PathPart{part, e.Path.Time(s.Part), fillOf(s.Part)})
 		}
@@ -79,14 +78,4 @@ func (r *Run) CriticalPath(name string) *Path {
 // IsExplained reports whether at least one step of the path has a known cause.
 func (p *Path) IsExplained() bool {
 	return slices.ContainsFunc(p.Parts, func(part PathPart) bool { return part.Name != string(critical.Unassigned) })
-}
-
-// linkTo returns a link that opens a study's example run just before the point of interest.
-func linkTo(e study.Example) (Link, error) {
-	l, err := ParseLink(e.Result.Link())
-	lead := e.Path.Length() / 25
-	at := max(e.At-lead-time.Microsecond, 0)
-	l.At = strconv.FormatFloat(float64(at.Microseconds())/1000, 'f', -1, 64) + "ms"
-	l.Path = e.Name
-	return l, err
 }

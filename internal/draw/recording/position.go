@@ -1,7 +1,8 @@
-package play
+package recording
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,7 +57,7 @@ func (r *Run) Find(name string) (Position, error) {
 		return Position{}, fmt.Errorf("at: %w", err)
 	case kind == "":
 		at = min(at, r.Length)
-		return Position{at, r.eventAt(at)}, nil
+		return Position{at, r.EventAt(at)}, nil
 	case kind == "event":
 		if number > r.Events {
 			return Position{}, fmt.Errorf("at: there is no event %d; the run has %d", number, r.Events)
@@ -68,7 +69,7 @@ func (r *Run) Find(name string) (Position, error) {
 			return Position{}, fmt.Errorf("at: there is no fault %d; the run has %d", number, len(r.Faults))
 		}
 		at = min(r.Faults[number-1].End, r.Length)
-		return Position{at, r.eventAt(at)}, nil
+		return Position{at, r.EventAt(at)}, nil
 	}
 	found := uint64(0)
 	for _, m := range r.marks {
@@ -80,4 +81,21 @@ func (r *Run) Find(name string) (Position, error) {
 		}
 	}
 	return Position{}, fmt.Errorf("at: there is no %s:%d; the run has %d", kind, number, found)
+}
+
+// TimeAfter returns a time that is later than at and, if possible, earlier than the next event. It
+// prefers round values, to keep links short. The time is capped at the scenario's duration, because
+// the clients stop then.
+func (r *Run) TimeAfter(at time.Duration) time.Duration {
+	at = max(0, min(at, r.Result.Scenario.Duration-1))
+	next := time.Duration(math.MaxInt64)
+	if i := r.EventAt(at); i < r.Events {
+		next = r.times[i]
+	}
+	for unit := time.Millisecond; unit > 1; unit /= 10 {
+		if t := (at/unit + 1) * unit; t < next {
+			return t
+		}
+	}
+	return at + 1
 }

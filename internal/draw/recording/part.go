@@ -1,4 +1,4 @@
-package play
+package recording
 
 import (
 	"slices"
@@ -18,10 +18,10 @@ func Part(r *lab.Result, times []time.Duration, first, last uint64, focus time.D
 		first = max(last, 1)
 		last = min(first, uint64(len(times)))
 	}
-	run := describeRun(&Run{result: r, closeUp: r.CloseUp(first, last), before: first - 1, times: times}, 0)
+	run := describeRun(&Run{Result: r, CloseUp: r.CloseUp(first, last), before: first - 1, times: times}, 0)
 	run.marks = slices.DeleteFunc(run.marks, func(m Mark) bool { return m.Event < first || m.Event > last })
 	run.splitMarks()
-	run.Position = Position{min(focus, r.Length), min(max(run.eventAt(focus), first), last)}
+	run.Position = Position{min(focus, r.Length), min(max(run.EventAt(focus), first), last)}
 	if link, err := ParseLink(r.Link()); err == nil {
 		run.Link = link.String()
 		run.Play = CommandFor(run)
@@ -51,10 +51,10 @@ func CommandFor(runs ...*Run) string {
 
 // Details describes all the events that are in memory, split into the chunks that the page expects.
 func (r *Run) Details() []Detail {
-	first, end := r.before+1, r.before+uint64(len(r.closeUp.Events))
+	first, end := r.before+1, r.before+uint64(len(r.CloseUp.Events))
 	var details []Detail
 	for len(details) == 0 || first <= end {
-		next := (first-1)/chunk*chunk + chunk + 1
+		next := (first-1)/ChunkEvents*ChunkEvents + ChunkEvents + 1
 		details = append(details, r.Detail(first, min(next-1, end)))
 		first = next
 	}

@@ -1,4 +1,4 @@
-package play
+package recording
 
 import (
 	"fmt"
@@ -24,7 +24,7 @@ const lastOperations = 8
 // Operations returns the client operations that are pending at any time between start and end,
 // along with the last few that ended earlier.
 func (r *Run) Operations(start, end time.Duration) []Operation {
-	all := r.result.Operations // sorted by invocation time
+	all := r.Result.Operations // sorted by invocation time
 	shown, called := []Operation{}, 0
 	for called < len(all) && all[called].Called <= end {
 		called++

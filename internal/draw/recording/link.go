@@ -1,4 +1,4 @@
-package play
+package recording
 
 import (
 	"fmt"
@@ -97,11 +97,11 @@ func ParseLink(text string) (l Link, err error) {
 	}
 	l.Set, faults, l.note = links.Migrate(l.Version, l.Set, faults)
 	if seen["faults"] {
-		if l.Faults, err = parseFaults(faults); err != nil {
+		if l.Faults, err = ParseFaults(faults); err != nil {
 			return l, fmt.Errorf("link: faults: %w", err)
 		}
 	}
-	return l, l.validate()
+	return l, l.Validate()
 }
 
 // splitSettings splits a list of settings at semicolons, but keeps the "faults" setting intact even
@@ -119,7 +119,8 @@ func splitSettings(text string) (settings []string) {
 	return settings
 }
 
-func parseFaults(text string) (faults sim.Schedule, err error) {
+// ParseFaults parses a list of faults in the form that links use.
+func ParseFaults(text string) (faults sim.Schedule, err error) {
 	for one := range strings.SplitSeq(text, ";") {
 		f, err := sim.ParseFault(one)
 		if err != nil {
@@ -130,7 +131,9 @@ func parseFaults(text string) (faults sim.Schedule, err error) {
 	return faults, faults.Validate()
 }
 
-func (l Link) validate() error {
+// Validate returns an error if the link does not identify a run, or if its position or path is
+// malformed.
+func (l Link) Validate() error {
 	if _, _, err := l.resolve(); err != nil {
 		return fmt.Errorf("link: %w", err)
 	}
@@ -201,7 +204,7 @@ func (l Link) Record() (*Run, error) {
 		return nil, err
 	}
 	result, closeUp := lab.Record(s, p, l.Seed)
-	return newRun(result, closeUp, len(l.Faults)), nil
+	return NewRun(result, closeUp, len(l.Faults)), nil
 }
 
 // Command returns the command line that opens the link in the player.
