@@ -451,21 +451,12 @@ func (s *Sweep) Spreads() []Spread {
 	return all
 }
 
-// drawSweep renders the figures for a sweep. It is nil unless package report is imported.
-var drawSweep func(w *Sweep, s Scenario, p Protocol, command string) []Artifact
-
-// DrawSweepsWith exists for Quorumlab's reports. It is like [DrawWith], but registers the function
-// that renders the figures for a sweep.
-func DrawSweepsWith(f func(w *Sweep, s Scenario, p Protocol, command string) []Artifact) {
-	drawSweep = f
-}
-
 // WritePictures writes the sweep's figures to the existing directory dir in PNG, SVG and PDF
 // formats, and returns their paths. If a different command has already written figures with the
 // same names, a suffix is added. WritePictures returns an error unless the program has import _
 // "quorumlab/report".
 func (s *Sweep) WritePictures(dir string, scenario Scenario, p Protocol) (written []string, err error) {
-	if drawSweep == nil {
+	if renderer == nil {
 		return nil, errNoDrawing
 	}
 	b := s.requested
@@ -475,7 +466,7 @@ func (s *Sweep) WritePictures(dir string, scenario Scenario, p Protocol) (writte
 	}
 	command := runCommand(scenario, p, flags...)
 	name, mark := fmt.Sprintf("%s-%s-%d-", scenario.Name, p.Name, b.Count), commandMark(command)
-	pictures := drawSweep(s, scenario, p, command)
+	pictures := renderer.Sweep(s, scenario, p, command)
 	for _, a := range pictures {
 		if old, err := os.ReadFile(filepath.Join(dir, name+a.Name)); err == nil && isSVG(a) && !bytes.Contains(old, []byte(mark)) {
 			name += mark + "-"

@@ -16,9 +16,7 @@ import (
 
 // If package report is not linked in, every function that draws figures must name the missing import.
 func TestDrawingWithoutReportPackageSuggestsImport(t *testing.T) {
-	run, sweep := draw, drawSweep
-	draw, drawSweep = nil, nil
-	t.Cleanup(func() { draw, drawSweep = run, sweep })
+	useRenderer(t, nil)
 	const advice = `import _ "quorumlab/report"`
 	dir, r := t.TempDir(), Run(Scenario{Name: "quiet", Clients: []Load{{Rate: 5}}}, Alone, 1)
 
@@ -43,13 +41,10 @@ func TestSequenceOptionsOfBuiltInScenarios(t *testing.T) {
 
 func TestSequenceDiagramStart(t *testing.T) {
 	var got time.Duration
-	savedDraw, savedRender := draw, sequence.Render
-	t.Cleanup(func() { draw, sequence.Render = savedDraw, savedRender })
-	draw = func(*Result, Window) []Artifact { return nil }
-	sequence.Render = func(d sequence.Diagram) []sequence.File {
+	useRenderer(t, fakeRenderer{diagram: func(d sequence.Diagram) []sequence.File {
 		got = d.From
 		return nil
-	}
+	}})
 
 	const from = 300 * time.Millisecond
 	plain := Scenario{Duration: time.Second, Clients: []Load{{Rate: 10}}, SafetyOnly: true}
@@ -79,7 +74,7 @@ func TestSequenceDiagramStart(t *testing.T) {
 
 func TestScriptSuggestsImportingReportPackage(t *testing.T) {
 	if subprocess.IsChild() {
-		draw = nil
+		renderer = nil
 		NewScript(t, Raft, 3).Put("x", "1")
 		return
 	}
@@ -89,11 +84,9 @@ func TestScriptSuggestsImportingReportPackage(t *testing.T) {
 func TestResultsPageShowsSlideOfExpectedViolation(t *testing.T) {
 	testflags.OnlySlow(t)
 	if subprocess.IsChild() {
-		draw = func(*Result, Window) []Artifact { return nil }
-		sequence.Render = nil
-		sequence.RenderHistory = func(_ sequence.History, name string) []sequence.File {
+		renderer = fakeRenderer{history: func(_ sequence.History, name string) []sequence.File {
 			return []sequence.File{{Name: name + ".svg", Write: func(path string) error { return os.WriteFile(path, nil, 0o644) }}}
-		}
+		}}
 		Test(t, Scenario{Protocols: []Protocol{Backup}, WantViolation: linearizable})
 		return
 	}

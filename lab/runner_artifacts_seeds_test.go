@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/sequence"
 	"quorumlab/internal/sequence/slide"
 	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
@@ -33,10 +32,9 @@ func seedDirectory(t *testing.T, output string, seed int) string {
 // Unless -parallel is 1, rendering of the first run blocks until a second run is being rendered
 // concurrently.
 func drawInPairs(t *testing.T) {
-	sequence.Render, sequence.RenderHistory = slide.Render, slide.RenderHistory
 	var started atomic.Int32
 	paired := make(chan struct{})
-	draw = func(r *Result, _ Window) (files []Artifact) {
+	draw := func(r *Result) (files []Artifact) {
 		if int(started.Add(1)) == min(2, testWorkers()) {
 			close(paired)
 		}
@@ -53,6 +51,7 @@ func drawInPairs(t *testing.T) {
 		}
 		return files
 	}
+	renderer = fakeRenderer{run: draw, diagram: slide.Render, history: slide.RenderHistory}
 }
 
 func TestSeedsAreRenderedInParallel(t *testing.T) {
@@ -105,13 +104,12 @@ func TestSeedsAreRenderedDespiteErrors(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if subprocess.IsChild() {
-				printInsteadOfDrawing()
-				draw = func(r *Result, _ Window) []Artifact {
+				renderer = fakeRenderer{run: func(r *Result) []Artifact {
 					if r.Seed == broken {
 						return []Artifact{{"figure.svg", c.write}}
 					}
 					return nil
-				}
+				}}
 				Test(t, quickScenario().WithSeeds(seeds))
 				return
 			}

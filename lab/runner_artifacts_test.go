@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"quorumlab/internal/sequence"
 	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 )
@@ -15,11 +14,10 @@ import (
 // printInsteadOfDrawing makes a child process print one line for each run instead of rendering
 // the run's figures.
 func printInsteadOfDrawing() {
-	drawTogether, drawViolation, sequence.Render, sequence.RenderHistory = nil, nil, nil, nil
-	draw = func(*Result, Window) []Artifact {
+	renderer = fakeRenderer{run: func(*Result) []Artifact {
 		fmt.Println("drawn")
 		return nil
-	}
+	}}
 }
 
 func TestRenderingManyRunsPrintsNotice(t *testing.T) {

@@ -284,7 +284,7 @@ func TestResultsPageLocatesFailedAssertion(t *testing.T) {
 					}
 				}
 				if subprocess.IsChild() {
-					draw = nil
+					renderer = nil
 					s := Scenario{Title: "Fruit", Protocols: []Protocol{Raft}, Seeds: seeds, Settings: Settings{Reads: ReadLease}}
 					s.Set = map[string]string{"latency": "2ms"}
 					if seeds == 0 {

@@ -66,7 +66,7 @@ func TestRenderedSeedsHaveSubtests(t *testing.T) {
 	}{"default": {0, "1"}, "chosen": {3, "1 2 3"}} {
 		t.Run(name, func(t *testing.T) {
 			if subprocess.IsChild() {
-				draw = nil
+				renderer = nil
 				Test(t, quickScenario().WithSeeds(c.seeds))
 				return
 			}

@@ -12,27 +12,41 @@ import (
 	"quorumlab/plots"
 )
 
-func init() {
-	lab.DrawWith(func(r *lab.Result, w lab.Window) []lab.Artifact { return runRenderer{r}.artifacts(w) })
-	sequence.Render = slide.Render
-	sequence.RenderHistory = slide.RenderHistory
-	lab.DrawSweepsWith(sweepArtifacts)
-	lab.DrawTogetherWith(comparisonArtifacts)
-	lab.DrawViolationsWith(func(r *lab.Result) ([]byte, error) {
-		return HistoryPage(r.Report, r.Report.Explain(), r.Report.String(), r.Annotations())
-	})
+func init() { lab.RegisterRenderer(renderer{}) }
+
+// renderer implements lab.Renderer.
+type renderer struct{}
+
+func (renderer) Run(r *lab.Result, w lab.Window, slides []lab.Artifact) []lab.Artifact {
+	return runRenderer{r}.artifacts(w, slides)
+}
+
+func (renderer) Comparison(runs []*lab.Result) []lab.Artifact { return comparisonArtifacts(runs) }
+
+func (renderer) Sweep(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []lab.Artifact {
+	return sweepArtifacts(w, s, p, command)
+}
+
+func (renderer) ViolationPage(r *lab.Result) ([]byte, error) {
+	return HistoryPage(r.Report, r.Report.Explain(), r.Report.String(), r.Annotations())
+}
+
+func (renderer) Diagram(d sequence.Diagram) []sequence.File { return slide.Render(d) }
+
+func (renderer) History(h sequence.History, violationName string) []sequence.File {
+	return slide.RenderHistory(h, violationName)
 }
 
 // runRenderer wraps a lab.Result with methods that render its figures and report.
 type runRenderer struct{ Result *lab.Result }
 
 // artifacts returns the run's HTML report and figure files.
-func (r runRenderer) artifacts(w lab.Window) []lab.Artifact {
+func (r runRenderer) artifacts(w lab.Window, slides []lab.Artifact) []lab.Artifact {
 	o := r.Result.Overview()
 	pictures := r.pictures(o)
 	files := []lab.Artifact{
 		{Name: "spacetime.svg", Write: func(path string) error { return r.spaceTime(w, o).Save(path) }},
-		{Name: "report.html", Write: func(path string) error { return r.writeReport(path, w, o, pictures) }},
+		{Name: "report.html", Write: func(path string) error { return r.writeReport(path, w, o, pictures, slides) }},
 	}
 	if a, ok := r.election(o); ok {
 		files = append(files, lab.Artifact{Name: "election.svg", Write: a.Save})

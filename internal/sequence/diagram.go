@@ -72,10 +72,6 @@ type File struct {
 	Write func(path string) error
 }
 
-// Render draws a diagram, and returns no files if there is nothing to show. It is nil until package
-// report sets it, so that a test that draws nothing does not compile any fonts.
-var Render func(Diagram) []File
-
 // History is a checked client history to draw.
 type History struct {
 	Report      linearizability.Report
@@ -83,9 +79,6 @@ type History struct {
 	Explanation linearizability.Explanation // needed only for a violation
 	witness.Request
 }
-
-// RenderHistory is like Render, but draws a client history.
-var RenderHistory func(request History, violationName string) []File
 
 // DescribeSeed returns the note that identifies the run on a slide.
 func DescribeSeed(seed uint64, shrunk bool) string {

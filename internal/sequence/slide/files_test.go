@@ -18,13 +18,34 @@ import (
 	"quorumlab/lab"
 )
 
-// withoutPlots registers the sequence diagrams as package report does, but none of the slow plots.
-func withoutPlots() {
-	lab.DrawWith(func(*lab.Result, lab.Window) []lab.Artifact { return nil })
-	lab.DrawTogetherWith(func([]*lab.Result) []lab.Artifact { return nil })
-	sequence.Render = Render
-	sequence.RenderHistory = RenderHistory
+// slideRenderer is a lab.Renderer that omits the slow plots. It passes diagrams and histories to its
+// functions, unless they are nil.
+type slideRenderer struct {
+	diagram func(sequence.Diagram) []sequence.File
+	history func(sequence.History, string) []sequence.File
 }
+
+func (s slideRenderer) Diagram(d sequence.Diagram) []sequence.File {
+	if s.diagram == nil {
+		return nil
+	}
+	return s.diagram(d)
+}
+
+func (s slideRenderer) History(h sequence.History, violationName string) []sequence.File {
+	if s.history == nil {
+		return nil
+	}
+	return s.history(h, violationName)
+}
+
+func (slideRenderer) Run(*lab.Result, lab.Window, []lab.Artifact) []lab.Artifact          { return nil }
+func (slideRenderer) Comparison([]*lab.Result) []lab.Artifact                             { return nil }
+func (slideRenderer) Sweep(*lab.Sweep, lab.Scenario, lab.Protocol, string) []lab.Artifact { return nil }
+func (slideRenderer) ViolationPage(*lab.Result) ([]byte, error)                           { return nil, nil }
+
+// withoutPlots registers the slides as package report does, but none of the slow plots.
+func withoutPlots() { lab.RegisterRenderer(slideRenderer{Render, RenderHistory}) }
 
 // diagramFiles returns the names of the sequence diagrams under dir, and checks their formats.
 func diagramFiles(t *testing.T, dir string) (names []string) {

@@ -22,12 +22,10 @@ import (
 // diagramOf returns the diagram that WriteArtifacts would draw for a run.
 func diagramOf(t *testing.T, r *lab.Result) (diagram sequence.Diagram) {
 	t.Helper()
-	withoutPlots()
-	sequence.Render = func(d sequence.Diagram) []sequence.File {
+	lab.RegisterRenderer(slideRenderer{diagram: func(d sequence.Diagram) []sequence.File {
 		diagram = d
 		return nil
-	}
-	sequence.RenderHistory = nil
+	}})
 	defer withoutPlots()
 	if _, err := r.WriteArtifacts(t.TempDir()); err != nil {
 		t.Fatal(err)

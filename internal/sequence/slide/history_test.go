@@ -392,13 +392,11 @@ func TestHistorySlideOfCustomModel(t *testing.T) {
 
 func TestHistorySlidesOfRuns(t *testing.T) {
 	testflags.OnlySlow(t)
-	withoutPlots()
 	var s *historySlide
-	sequence.Render = nil
-	sequence.RenderHistory = func(request sequence.History, _ string) []sequence.File {
+	lab.RegisterRenderer(slideRenderer{history: func(request sequence.History, _ string) []sequence.File {
 		s = layOutHistory(request)
 		return nil
-	}
+	}})
 	t.Cleanup(withoutPlots)
 	scenario := lab.Scenario{
 		Duration: 2 * time.Second,
@@ -454,13 +452,11 @@ func (t scriptT) ArtifactDir() string { return t.TempDir() }
 
 // slideOfScript runs a script as if with -artifacts, and returns its history slide.
 func slideOfScript(t *testing.T, scenario lab.Scenario, script func(*lab.Script)) (s *historySlide) {
-	withoutPlots()
 	defer withoutPlots()
-	sequence.Render = nil
-	sequence.RenderHistory = func(request sequence.History, _ string) []sequence.File {
+	lab.RegisterRenderer(slideRenderer{history: func(request sequence.History, _ string) []sequence.File {
 		s = layOutHistory(request)
 		return nil
-	}
+	}})
 	t.Chdir(t.TempDir())
 	saved := fmt.Sprint(testflags.Artifacts())
 	require.NoError(t, flag.Set("test.artifacts", "true"))

@@ -37,14 +37,12 @@ func (h *scriptHost) ArtifactDir() string   { return h.dir }
 // configuration.
 func scriptDiagram(t *testing.T, s lab.Scenario, play func(*lab.Script)) (diagram sequence.Diagram) {
 	t.Helper()
-	withoutPlots()
 	defer withoutPlots()
-	sequence.RenderHistory = nil
-	sequence.Render = func(d sequence.Diagram) []sequence.File {
+	lab.RegisterRenderer(slideRenderer{diagram: func(d sequence.Diagram) []sequence.File {
 		d.Runs = append(diagram.Runs, d.Runs...)
 		diagram = d
 		return nil
-	}
+	}})
 	previous := fmt.Sprint(testflags.Artifacts())
 	require.NoError(t, flag.Set("test.artifacts", "true"))
 	defer func() { require.NoError(t, flag.Set("test.artifacts", previous)) }()

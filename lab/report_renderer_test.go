@@ -1,0 +1,46 @@
+package lab
+
+import (
+	"testing"
+
+	"quorumlab/internal/sequence"
+)
+
+// fakeRenderer is a Renderer that produces no files, except through the functions that are not nil.
+type fakeRenderer struct {
+	run     func(*Result) []Artifact
+	diagram func(sequence.Diagram) []sequence.File
+	history func(h sequence.History, violationName string) []sequence.File
+}
+
+// useRenderer registers r until the test ends.
+func useRenderer(t *testing.T, r Renderer) {
+	saved := renderer
+	t.Cleanup(func() { renderer = saved })
+	renderer = r
+}
+
+func (f fakeRenderer) Run(r *Result, _ Window, _ []Artifact) []Artifact {
+	if f.run == nil {
+		return nil
+	}
+	return f.run(r)
+}
+
+func (f fakeRenderer) Diagram(d sequence.Diagram) []sequence.File {
+	if f.diagram == nil {
+		return nil
+	}
+	return f.diagram(d)
+}
+
+func (f fakeRenderer) History(h sequence.History, violationName string) []sequence.File {
+	if f.history == nil {
+		return nil
+	}
+	return f.history(h, violationName)
+}
+
+func (fakeRenderer) Comparison([]*Result) []Artifact                     { return nil }
+func (fakeRenderer) Sweep(*Sweep, Scenario, Protocol, string) []Artifact { return nil }
+func (fakeRenderer) ViolationPage(*Result) ([]byte, error)               { return nil, nil }
