@@ -80,7 +80,8 @@ type probe struct {
 // witness records a simulated run.
 type witness struct {
 	world      *sim.World
-	servers    map[string]serverState // only the fields that are derived from events
+	servers    map[string]serverState         // only the fields that are derived from events
+	logs       map[string]map[uint64]logEntry // a cache, because a log can be long; see Observe
 	cut        map[[2]string]bool
 	broken     map[[2]string]bool
 	steps      []*step // the step of each event, indexed by event number - 1
@@ -102,7 +103,7 @@ func witnessRun(t *testing.T, link string, until time.Duration) (*witness, *lab.
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &witness{servers: make(map[string]serverState)}
+	w := &witness{servers: make(map[string]serverState), logs: make(map[string]map[uint64]logEntry)}
 	for id := range node.ID(s.Servers) {
 		w.servers[sim.Name(id+1)] = serverState{}
 	}
@@ -147,6 +148,10 @@ func (w *witness) state() *clusterState {
 		if h := w.world.Handler(id); h != nil && s.up {
 			s.paused = w.world.Paused(id)
 			s.read(h)
+			if w.logs[name] == nil {
+				w.logs[name] = s.readLog(h)
+			}
+			s.log = w.logs[name]
 			s.timerIsSet = w.world.Deadline(id, s.insight.Timer) > 0
 		}
 		c.servers[name] = s
@@ -159,12 +164,16 @@ func (s *serverState) read(h node.Handler) {
 	s.role, s.roleName, s.term = status.Role, status.RoleName, status.TermName
 	s.first, s.last, s.committed = status.First, status.Last, status.Committed
 	s.insight = h.(node.InsightReporter).Insight()
-	s.log = make(map[uint64]logEntry)
+}
+
+func (s *serverState) readLog(h node.Handler) map[uint64]logEntry {
+	log := make(map[uint64]logEntry)
 	for i := max(s.first, 1); i <= s.last; i++ {
 		if e := h.(node.LogReporter).LogEntry(i); e != (node.LogEntry{}) {
-			s.log[i] = logEntry{fmt.Sprint(e.Term), cmp.Or(e.Name, e.Command)}
+			log[i] = logEntry{fmt.Sprint(e.Term), cmp.Or(e.Name, e.Command)}
 		}
 	}
+	return log
 }
 
 func (w *witness) finishStep(now *clusterState) {
@@ -190,6 +199,7 @@ func (w *witness) Observe(e *sim.Event) {
 	w.unfinished = s
 	w.addEvent(s, e)
 	name := s.machine
+	delete(w.logs, name) // only a machine's own events can change its log
 	server, isServer := w.servers[name]
 	switch e.Kind {
 	case sim.Sent, sim.Delivered:
