@@ -13,6 +13,8 @@ import (
 	"quorumlab/internal/canvas"
 )
 
+const ascent, descent = 0.73, 0.21 // glyph extents of Liberation Sans, relative to the font size
+
 // drawnText is a line of text as it appears on the page.
 type drawnText struct {
 	text string
@@ -76,7 +78,6 @@ type textCanvas struct {
 }
 
 func (c *textCanvas) FillString(face font.Face, at vg.Point, line string) {
-	const ascent, descent = 0.73, 0.21 // glyph extents of Liberation Sans, relative to the font size
 	if strings.TrimSpace(line) == "" {
 		return
 	}

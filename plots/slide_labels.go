@@ -77,13 +77,16 @@ type placedLabel struct {
 	box   vg.Rectangle
 }
 
+// labelDotRadius is the radius of the dot at a labelled point, on a curve without markers.
+const labelDotRadius = 2.8 * point
+
 // drawLabels draws each label next to its point, in the colour of its curve. Labels have no
 // background, because a background would hide the lines behind it.
 func drawLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawing, style text.Style) {
 	for _, l := range placeLabels(c, p, chart, drawings, style) {
 		d := drawings[l.curve]
 		if !d.hasMarkers() {
-			c.DrawGlyph(draw.GlyphStyle{Color: d.look.colour, Radius: 2.8, Shape: draw.CircleGlyph{}}, l.at)
+			c.DrawGlyph(draw.GlyphStyle{Color: d.look.colour, Radius: labelDotRadius, Shape: draw.CircleGlyph{}}, l.at)
 		}
 		style.Color = readable(d.look.colour)
 		writeAround(c, style, l.box.Min.X+1, centreOf(l.box).Y, l.text)
@@ -103,8 +106,8 @@ func readable(colour color.Color) color.Color {
 }
 
 // placeLabels chooses the least ambiguous position for each label. A label must not overlap another
-// label, or be closer to another labelled point than to its own. Labels that have no such position
-// are omitted.
+// label, a marker, an error bar or an arrow, or be closer to another labelled point than to its own.
+// Labels that have no such position are omitted.
 func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawing, style text.Style) (placed []placedLabel) {
 	var labels []placedLabel
 	for i, curve := range chart.Curves {
@@ -121,8 +124,13 @@ func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*draw
 	}
 	var inks [][]vg.Point
 	var markers []vg.Point
+	var obstacles []vg.Rectangle
+	for _, l := range labels {
+		obstacles = append(obstacles, squareAround(l.at, labelDotRadius))
+	}
 	for _, d := range drawings {
 		inks = append(inks, d.ink(c, p))
+		obstacles = append(obstacles, d.obstacles(c, p)...)
 		for _, xy := range slices.Concat(d.pieces...) {
 			if d.hasMarkers() {
 				markers = append(markers, d.at(c, p, xy.X, xy.Y))
@@ -140,7 +148,9 @@ func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*draw
 		boxes = slices.DeleteFunc(boxes, func(box vg.Rectangle) bool {
 			covers := func(other placedLabel) bool { return intersect(box, other.box) }
 			isNearer := func(other placedLabel) bool { return gap(centreOf(box), other.at) < gap(centreOf(box), l.at) }
-			return slices.ContainsFunc(placed, covers) || slices.ContainsFunc(labels, isNearer)
+			letters := l.lettersIn(box)
+			crosses := func(obstacle vg.Rectangle) bool { return intersect(letters, obstacle) }
+			return slices.ContainsFunc(placed, covers) || slices.ContainsFunc(labels, isNearer) || slices.ContainsFunc(obstacles, crosses)
 		})
 		boxes = l.awayFromOtherMarkers(boxes, markers)
 		if len(boxes) > 0 {
@@ -151,6 +161,18 @@ func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*draw
 		}
 	}
 	return placed
+}
+
+// lettersIn returns the area that the label's text covers if it is drawn in the box, whose height is
+// the font size.
+func (l placedLabel) lettersIn(box vg.Rectangle) vg.Rectangle {
+	fontSize := box.Size().Y
+	baseline := centreOf(box).Y - 0.35*fontSize // as in writeAround
+	box.Min.Y, box.Max.Y = baseline, baseline+ascent*fontSize
+	if hasOnlyDigits := strings.Trim(l.text, "0123456789.") == ""; !hasOnlyDigits {
+		box.Min.Y -= descent * fontSize
+	}
+	return box
 }
 
 // awayFromOtherMarkers returns the boxes that are closer to the label's point than to any marker
@@ -169,8 +191,7 @@ func (l placedLabel) awayFromOtherMarkers(boxes []vg.Rectangle, markers []vg.Poi
 func boxesAround(at, size vg.Point, offset vg.Length, bounds vg.Rectangle) (boxes []vg.Rectangle) {
 	left, centre, right := at.X-offset-size.X, at.X-size.X/2, at.X+offset
 	above, level, below := at.Y+offset-2, at.Y-size.Y/2, at.Y-offset+2-size.Y
-	clearance := vg.Point{X: offset / 2, Y: offset / 2}
-	aroundPoint := vg.Rectangle{Min: at.Sub(clearance), Max: at.Add(clearance)}
+	aroundPoint := squareAround(at, offset/2)
 	for _, corner := range []vg.Point{
 		{X: centre, Y: above + 2}, {X: left, Y: above}, {X: right, Y: below}, {X: right, Y: above},
 		{X: left, Y: level}, {X: right, Y: level}, {X: centre, Y: below - 2}, {X: left, Y: below},
