@@ -63,6 +63,9 @@ func (a Axis) within(low, high float64) (Axis, error) {
 		return a, fmt.Errorf("invalid low limit %v; want a percentile of at least 0", low)
 	case isPercentile && high >= 100:
 		return a, fmt.Errorf("invalid high limit %v; want a percentile below 100, such as 99.9", high)
+	case a.Log && low <= 0 && high > minSpan:
+		example := math.Pow10(int(math.Floor(math.Log10(high))) - 2)
+		return a, fmt.Errorf("invalid low limit %v; the axis is logarithmic, so want a positive number, such as %v", low, example)
 	case a.Log && min(low, limited.Min) < minLogLimit:
 		return a, fmt.Errorf("invalid low limit %v; the axis is logarithmic, so want a positive number of at least %v", low, minLogLimit)
 	}

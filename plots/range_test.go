@@ -158,6 +158,17 @@ func TestWiderRangeRevealsHiddenPoints(t *testing.T) {
 	}
 }
 
+func TestHiddenDataIsNotReportedAsMissing(t *testing.T) {
+	f := Slide("title", chartKinds()["lines"])
+	require.NoError(t, f.SetRange("y", 0, 1))
+	assert.Contains(t, texts(t, f), "out of range\n")
+	assert.NotContains(t, texts(t, f), "no data")
+
+	empty := Slide("title", Chart{Curves: []Curve{{Name: "Raft"}}})
+	require.NoError(t, empty.SetRange("y", 0, 1))
+	assert.Contains(t, texts(t, empty), "no data\n")
+}
+
 func TestRangeCountsHiddenOperations(t *testing.T) {
 	run := leaderCrash("Raft", 2*maxMarks) // the count must include the operations that sampling omits
 	slow := 0
@@ -241,7 +252,9 @@ func TestInvalidRangeIsRejected(t *testing.T) {
 		{"slide-lines", "x", math.Inf(-1), 0, "invalid low limit -Inf"},
 		{"slide-lines", "x", 0, 1e300, "invalid high limit 1e+300"},
 		{"slide-lines", "x", 1e9, 1e9 + 1, "too close"},
-		{"slide-log", "y", 0, 10, "invalid low limit 0; the axis is logarithmic"},
+		{"slide-log", "y", 0, 10, "invalid low limit 0; the axis is logarithmic, so want a positive number, such as 0.1"},
+		{"slide-log", "y", 0, 600, "such as 1"},
+		{"slide-log", "y", -2, -1, "want a positive number of at least 1e-09"},
 		{"latency", "y", -1, 10, "invalid low limit -1; the axis is logarithmic"},
 		{"distribution", "x", 0, 100, "want a percentile below 100"},
 		{"distribution", "x", -1, 90, "want a percentile of at least 0"},

@@ -12,7 +12,8 @@ import (
 // A figure with a custom size is laid out with the standard fonts on a page of the requested shape,
 // and the page is then scaled to the requested size.
 const (
-	maxSide = 1200 // in millimetres, which is enough for an A0 poster
+	maxSide   = 1200 // in millimetres, which is enough for an A0 poster
+	maxInches = 20   // if neither side is longer, the caller probably meant inches
 
 	minFontSize    = 7 * point    // after scaling
 	minLayoutFont  = 10.5 * point // before scaling
@@ -76,8 +77,12 @@ func (f *Figure) layOut() (layout, error) {
 	if l, ok := search.fit(f.size, scalesFor(f.size)); ok {
 		return l, nil
 	}
+	advise := search.advice
+	if max(f.size.width, f.size.height) <= maxInches {
+		advise = search.adviceForInches
+	}
 	return layout{}, fmt.Errorf("a width of %v mm and a height of %v mm are too small for the figure's content; %s",
-		f.size.width, f.size.height, search.advice(f.size))
+		f.size.width, f.size.height, advise(f.size))
 }
 
 // scalesFor returns the scale factors to try, from the largest to minScale. The largest keeps the
@@ -143,6 +148,17 @@ func (s fitter) advice(small size) string {
 		advice += ", or split the figure with " + method
 	}
 	return advice
+}
+
+// adviceForInches is like advice, but first converts the size from inches to millimetres.
+func (s fitter) adviceForInches(small size) string {
+	const prefix = "sizes are in millimetres, so if you meant inches, "
+	convert := func(inches float64) float64 { return max(math.Round(inches*25400)/1000, 1) }
+	meant := size{convert(small.width), convert(small.height)}
+	if _, ok := s.fit(meant, scalesFor(meant)); !ok {
+		return prefix + s.advice(meant)
+	}
+	return prefix + fmt.Sprintf("use SetSize(%v, %v)", meant.width, meant.height)
 }
 
 // smallest searches the whole numbers above from, up to limit, for the smallest n at which sizeAt(n)

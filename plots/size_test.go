@@ -98,6 +98,15 @@ func TestSmallSizeIsRejectedWithSizeThatWorks(t *testing.T) {
 	}
 }
 
+func TestSizeInInchesIsConverted(t *testing.T) {
+	f := Slide("title", chartKinds()["lines"])
+	assert.Equal(t, []size{{254, 190.5}}, checkSizeOrAdvice(t, "slide-in-inches", f, size{10, 7.5}))
+	assert.Equal(t, []size{{83.82, 76.2}}, checkSizeOrAdvice(t, "column-in-inches", f, size{3.3, 3}))
+	if testflags.Slow() {
+		assert.Equal(t, 101.6, checkSizeOrAdvice(t, "flat-in-inches", f, size{4, 1})[0].width)
+	}
+}
+
 func TestRejectedSizeWritesNoFile(t *testing.T) {
 	f := Slide("title", chartKinds()["lines"])
 	require.NoError(t, f.SetSize(85, 20))
