@@ -12,7 +12,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"quorumlab/programs/toolchain"
+	"quorumlab/internal/tools/toolchain"
 )
 
 func main() {

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/checkers/evidence"
 	"quorumlab/internal/system/shard"
 	"quorumlab/internal/text/shell"
 )

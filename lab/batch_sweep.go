@@ -16,8 +16,8 @@ import (
 	"strings"
 	"sync"
 
-	"quorumlab/internal/history/evidence"
-	"quorumlab/internal/study/stats"
+	"quorumlab/internal/checkers/evidence"
+	"quorumlab/internal/measure/stats"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/system/parallel"
 	"quorumlab/lab/internal/guard"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/served"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/linearizability"
 	"quorumlab/node"

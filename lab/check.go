@@ -1,6 +1,6 @@
 package lab
 
-import "quorumlab/internal/study/served"
+import "quorumlab/internal/measure/served"
 
 // runChecker derives the verdict of a finished simulation, and records it in the embedded Result.
 // It holds the state that only the checks need. A Result may be kept for a long time, so it must

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/history/evidence"
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/checkers/evidence"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/expect"

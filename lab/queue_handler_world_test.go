@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/simulation/draws"
-	"quorumlab/internal/study/served"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/linearizability"
 	"quorumlab/mq"

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/sequence"
+	"quorumlab/internal/narrative/sequence"
 	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 )

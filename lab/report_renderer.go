@@ -3,7 +3,7 @@ package lab
 import (
 	"errors"
 
-	"quorumlab/internal/sequence"
+	"quorumlab/internal/narrative/sequence"
 )
 
 // Renderer exists for package report, which implements it. It produces the HTML pages and figures for

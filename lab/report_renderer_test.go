@@ -3,7 +3,7 @@ package lab
 import (
 	"testing"
 
-	"quorumlab/internal/sequence"
+	"quorumlab/internal/narrative/sequence"
 )
 
 // fakeRenderer is a Renderer that produces no files, except through the functions that are not nil.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/narrative/causal"
+	"quorumlab/internal/narrative/narrator"
 	"quorumlab/internal/simulation/faultfield"
-	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/expect"
 	"quorumlab/lab/internal/schedules"

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/vr"
-	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/narrative/narrator"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 	"quorumlab/rsm"

@@ -17,9 +17,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/sequence"
-	"quorumlab/internal/sequence/slide"
-	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/draw/slide"
+	"quorumlab/internal/narrative/narrator"
+	"quorumlab/internal/narrative/sequence"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/workloads"

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/sequence"
+	"quorumlab/internal/narrative/sequence"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/expect"
 	"quorumlab/mq"

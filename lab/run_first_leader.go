@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/applyorder"
+	"quorumlab/internal/consensus/applyorder"
 	"quorumlab/lab/internal/options"
 	"quorumlab/node"
 	"quorumlab/sim"

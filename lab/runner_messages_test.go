@@ -11,13 +11,13 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/queue/mqtt"
 	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/options"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/scenarios/insync"
-	"quorumlab/scenarios/mqtt"
 	"quorumlab/sim"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"quorumlab/internal/history/effects"
-	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/checkers/effects"
+	"quorumlab/internal/checkers/evidence"
 	"quorumlab/internal/system/watchdog"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/testing/testflags"

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/evidence"
-	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/checkers/evidence"
+	"quorumlab/internal/narrative/causal"
+	"quorumlab/internal/narrative/narrator"
 	"quorumlab/internal/simulation/faultfield"
-	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/lab/internal/admin"
 	"quorumlab/lab/internal/schedules"

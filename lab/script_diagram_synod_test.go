@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/sequence"
-	"quorumlab/internal/sequence/slide"
+	"quorumlab/internal/draw/slide"
+	"quorumlab/internal/narrative/sequence"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
 	"quorumlab/sim"

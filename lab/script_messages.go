@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/narrative/narrator"
 	"quorumlab/internal/simulation/describe"
-	"quorumlab/internal/simulation/narrator"
 	"quorumlab/internal/testing/resultpage"
 	"quorumlab/internal/text/names"
 	"quorumlab/node"

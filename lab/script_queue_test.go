@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/checkers/evidence"
 	"quorumlab/internal/simulation/draws"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab/internal/swarm"

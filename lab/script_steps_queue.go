@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/queue/lifecycle"
+	"quorumlab/internal/narrative/lifecycle"
 	"quorumlab/internal/text/names"
 	"quorumlab/mq"
 	"quorumlab/mq/reference"

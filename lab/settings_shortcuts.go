@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"quorumlab/internal/shortcut"
+	"quorumlab/internal/consensus/shortcut"
 	"quorumlab/internal/text/names"
 	"quorumlab/node"
 )

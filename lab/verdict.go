@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/checkers/evidence"
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/internal/guard"
 	"quorumlab/lab/internal/options"

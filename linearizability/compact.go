@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"quorumlab/internal/history/position"
+	"quorumlab/internal/checkers/position"
 )
 
 // Compact is a memory-efficient representation of a history with millions of operations. It uses 32

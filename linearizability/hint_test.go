@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/history/witness"
+	"quorumlab/internal/checkers/witness"
 	"quorumlab/internal/system/watchdog"
 )
 

@@ -8,7 +8,7 @@ import (
 	"io"
 	"strings"
 
-	"quorumlab/internal/history/position"
+	"quorumlab/internal/checkers/position"
 	"quorumlab/internal/text/userfile"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"quorumlab/internal/history/position"
+	"quorumlab/internal/checkers/position"
 )
 
 // isNull reports whether a field is absent or null.

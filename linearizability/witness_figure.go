@@ -11,7 +11,7 @@ import (
 	"strings"
 	"unicode"
 
-	"quorumlab/internal/history/witness"
+	"quorumlab/internal/checkers/witness"
 	"quorumlab/internal/text/wrap"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 // HeaderCC and HeaderBCC name the headers that carry additional routing keys, each as an array of

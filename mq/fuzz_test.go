@@ -8,8 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // oneOfEach and teardownCommands together cover every kind of command. Every command

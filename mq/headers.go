@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"strings"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 // HeadersOf returns the headers in a message's encoded properties, or nil if there are none.

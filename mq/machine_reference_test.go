@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq"
 	"quorumlab/mq/reference"
-	"quorumlab/mq/table"
 )
 
 // result decodes a command's response into the form that the reference implementation returns.

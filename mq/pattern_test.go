@@ -6,8 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // The cases include the examples from AMQP 0-9-1 §3.1.3.3 and MQTT 5.0 §4.7.1.

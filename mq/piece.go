@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 	"quorumlab/rsm"
 )
 

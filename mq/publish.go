@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 // Publish stores messages in every queue and log to which the exchange routes Key. Unless SkipFull

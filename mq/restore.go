@@ -3,7 +3,7 @@ package mq
 import (
 	"strings"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 // A snapshot is decoded into a fresh state machine and validated as it is read, so that a malformed

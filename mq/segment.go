@@ -3,7 +3,7 @@ package mq
 import (
 	"time"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 // segmentSize is the number of message positions in a segment. If any message in a segment changes,

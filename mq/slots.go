@@ -3,7 +3,7 @@ package mq
 import (
 	"iter"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 	"quorumlab/rsm"
 )
 

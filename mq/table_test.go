@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 var sample = []table.Field{

@@ -4,8 +4,8 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/queue/topics"
-	"quorumlab/mq/table"
 )
 
 // Topics wraps an encoded command that operates on Kafka topics, consumer groups or transactions.

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 
 	"quorumlab/node"
 	"quorumlab/rsm"

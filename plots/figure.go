@@ -11,7 +11,7 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
-	"quorumlab/internal/canvas"
+	"quorumlab/internal/draw/canvas"
 )
 
 // Figure is a plot or table that can be saved as PNG, SVG or PDF. The functions that create figures

@@ -10,7 +10,7 @@ import (
 	"gonum.org/v1/plot/font"
 	"gonum.org/v1/plot/vg"
 
-	"quorumlab/internal/canvas"
+	"quorumlab/internal/draw/canvas"
 )
 
 const ascent, descent = 0.73, 0.21 // glyph extents of Liberation Sans, relative to the font size

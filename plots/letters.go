@@ -3,7 +3,7 @@ package plots
 import (
 	"slices"
 
-	"quorumlab/internal/canvas"
+	"quorumlab/internal/draw/canvas"
 )
 
 // MissingLetters returns the characters in the figure that the built-in font cannot display, such

@@ -11,7 +11,7 @@ import (
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 
-	"quorumlab/internal/canvas"
+	"quorumlab/internal/draw/canvas"
 	"quorumlab/internal/text/wrap"
 )
 

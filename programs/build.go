@@ -20,7 +20,7 @@ import (
 
 	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/text/shell"
-	"quorumlab/programs/toolchain"
+	"quorumlab/internal/tools/toolchain"
 )
 
 // packageDir is the directory of the package under test, which is the initial working directory of

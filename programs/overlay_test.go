@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
-	"quorumlab/programs/toolchain"
+	"quorumlab/internal/tools/toolchain"
 )
 
 // TestOverlay checks each of the overlay's patches against the installed toolchain. If a new Go

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"quorumlab/internal/history/consistency"
+	"quorumlab/internal/checkers/consistency"
 	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/node"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 // largeChunkLeader returns a leader that has just sent the first of multiple large chunks to server 3.

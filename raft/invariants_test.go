@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 	"quorumlab/node"
 	"quorumlab/rsm"
 )

@@ -3,7 +3,7 @@ package raft
 import (
 	"fmt"
 
-	"quorumlab/internal/text/explain"
+	"quorumlab/internal/consensus/explain"
 	"quorumlab/node"
 )
 

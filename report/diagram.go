@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/measure/served"
 	messages "quorumlab/internal/simulation/describe"
 	"quorumlab/internal/simulation/hosts"
 	"quorumlab/internal/simulation/runrecord"
-	"quorumlab/internal/study/served"
 	"quorumlab/lab"
 
 	"quorumlab/node"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strings"
 
-	"quorumlab/internal/sequence"
-	"quorumlab/internal/sequence/slide"
+	"quorumlab/internal/draw/slide"
+	"quorumlab/internal/narrative/sequence"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab"
 	"quorumlab/plots"

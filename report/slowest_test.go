@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/draw/figure"
 	"quorumlab/internal/draw/recording"
+	"quorumlab/internal/measure/critical"
 	"quorumlab/internal/study"
-	"quorumlab/internal/study/critical"
-	"quorumlab/internal/study/figure"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"

@@ -1,6 +1,6 @@
 package rsm
 
-import "quorumlab/internal/blob"
+import "quorumlab/internal/consensus/blob"
 
 // storable is implemented by state machines that can keep their data in snapshot files instead of
 // in memory.

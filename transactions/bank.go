@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"quorumlab/internal/history/position"
+	"quorumlab/internal/checkers/position"
 	"quorumlab/linearizability"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"quorumlab/internal/history/position"
+	"quorumlab/internal/checkers/position"
 	"quorumlab/linearizability"
 )
 

@@ -14,17 +14,17 @@ step_slow-command() {
 
 # Part of slow: the tests of studies and comparisons pass.
 step_slow-studies() {
-	slow_tests ./internal/study/... ./scenarios/{comparison,experiment}
+	slow_tests ./internal/{study,measure}/... ./internal/{draw/figure,tools/experiment,suites/performance} ./scenarios/comparison
 }
 
 # Part of slow: the tests of package lab and of the protocols' rules pass.
 step_slow-lab() {
-	slow_tests ./lab/... ./internal/{raftrules,paxosrules} ./trace/...
+	slow_tests ./lab/... ./internal/checkers/{raftrules,paxosrules} ./trace/...
 }
 
 # Part of slow: the tests of plots, slides, reports and the player pass, and the gallery is current.
 step_slow-figures() {
-	slow_tests ./plots/... ./internal/sequence/... ./report ./play/... ./scenarios
+	slow_tests ./plots/... ./internal/{narrative,draw}/... ./report ./play/... ./scenarios
 }
 
 # Part of slow: the tests of the graders and of the tools for existing programs pass.
@@ -53,7 +53,7 @@ step_drills() {
 
 # Watermill's suite passes with mqtest, for AMQP and Kafka.
 step_watermill() {
-	go -C internal/clients test -vet=off -count 1 -parallel 16 -run Watermill
+	go -C internal/suites/clients test -vet=off -count 1 -parallel 16 -run Watermill
 }
 
 # The README's two commands pass for an ordinary user with the newest Go, in a copy without .git whose path contains a space.
@@ -126,10 +126,10 @@ step_planted-bugs() {
 # The searches for rare safety bugs and stalls find none: recovery from multiple faults, long delays, and tiny limits.
 step_deep() {
 	export QUORUMLAB_DEEP=1 QUORUMLAB_SLOW=$slow_checks
-	timed_tests -run '^TestDeep(Recovery|Schedules)' ./raft ./paxos ./internal/simulation/schedulesearch
+	timed_tests -run '^TestDeep(Recovery|Schedules)' ./raft ./paxos ./internal/suites/schedulesearch
 
 	go run .ci/limits.go "$work"
-	timed_tests -overlay "$work/overlay.json" -run '^TestDeep' ./raft ./paxos ./internal/simulation/schedulesearch
+	timed_tests -overlay "$work/overlay.json" -run '^TestDeep' ./raft ./paxos ./internal/suites/schedulesearch
 	go build -overlay "$work/overlay.json" -o "$work/tiny" ./cmd/quorumlab
 	scale=1
 	[ "$slow_checks" != all ] || scale=10
@@ -142,7 +142,7 @@ step_deep() {
 
 # The complete queue server passes in the simulator, and so does package mqsim, which contains it.
 step_server() {
-	QUORUMLAB_SLOW=$slow_checks timed_tests -skip AtEveryCrashPoint ./mq/internal/servertest ./programs/mqsim
+	QUORUMLAB_SLOW=$slow_checks timed_tests -skip AtEveryCrashPoint ./internal/suites/servertest ./programs/mqsim
 }
 
 # The AMQP server and the HTTP API respond as RabbitMQ does, to random requests and to publishes that
@@ -163,9 +163,9 @@ step_kafka-clients() {
 	micromamba create -qy -p "$work/conda" -c conda-forge kafka-python=2.3.0 'nodejs>=24.6'
 	quorumlab list >/dev/null # builds it
 	export QUORUMLAB_SLOW=1 NODE_PATH=$work/node_modules
-	go -C internal/clients test -vet=off -count 1 -skip 'EachVersion|Watermill' -bench Speed -benchtime 1x \
+	go -C internal/suites/clients test -vet=off -count 1 -skip 'EachVersion|Watermill' -bench Speed -benchtime 1x \
 		-quorumlab "$temporary/quorumlab" -new-python "$work/conda/bin/python" -new-node "$work/conda/bin/node"
-	go -C internal/clients test -vet=off -modfile old.mod -count 1 -run EachVersion -quorumlab "$temporary/quorumlab"
+	go -C internal/suites/clients test -vet=off -modfile old.mod -count 1 -run EachVersion -quorumlab "$temporary/quorumlab"
 }
 
 # The commands for Maelstrom's nodes in the docs work.

@@ -62,7 +62,7 @@ is_safe() { # PROGRAM SCENARIO PROTOCOL SEEDS
 # Runs the tests of the web pages in Chromium.
 browser_tests() { # FLAG...
 	need chromium chromium fonts-liberation
-	QUORUMLAB_SLOW=$slow_checks go -C internal/browser test -vet=off -timeout 30m ./... "$@"
+	QUORUMLAB_SLOW=$slow_checks go -C internal/suites/browser test -vet=off -timeout 30m ./... "$@"
 }
 
 # Prints the lines of the manual that pin old client libraries.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"quorumlab"
+	"quorumlab/internal/draw/figure"
 	"quorumlab/internal/study"
-	"quorumlab/internal/study/figure"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/tools/cli"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorumlab/scenarios/experiment"
+	"quorumlab/internal/tools/experiment"
 	"quorumlab/scenarios/explore"
 	"quorumlab/scenarios/planted"
 )

@@ -20,7 +20,7 @@ func TestFiguresAreMarkedAsGenerated(t *testing.T) {
 func TestPlotsCommentPointsToSequenceDiagrams(t *testing.T) {
 	comment, err := os.ReadFile(filepath.Join(root(t), "plots", "doc.go"))
 	require.NoError(t, err)
-	for _, path := range []string{"docs/teaching/diagrams.md", "internal/sequence"} {
+	for _, path := range []string{"docs/teaching/diagrams.md", "internal/narrative/sequence"} {
 		assert.Contains(t, string(comment), path)
 		_, err := os.Stat(filepath.Join(root(t), path))
 		assert.NoError(t, err)

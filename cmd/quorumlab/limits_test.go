@@ -18,8 +18,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/tools/experiment"
 	"quorumlab/lab"
-	"quorumlab/scenarios/experiment"
 	"quorumlab/sim"
 	"quorumlab/trace"
 )

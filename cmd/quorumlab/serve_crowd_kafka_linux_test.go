@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
+	"quorumlab/internal/server/records"
 )
 
 // kafkaSocket is a Kafka client that never retries. All its requests use the topic "t".

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"quorumlab/scenarios/story"
+	"quorumlab/internal/tools/story"
 )
 
 func newStory() *cobra.Command {

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/tools/story"
 	"quorumlab/play"
-	"quorumlab/scenarios/story"
 )
 
 func TestStory(t *testing.T) {

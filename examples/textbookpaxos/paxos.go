@@ -3,7 +3,7 @@
 // and these roles communicate only through messages.
 //
 // To find out what breaks if a rule is changed, copy this directory, change a line and run the test,
-// as docs/teaching/what-if.md describes. The tests in internal/paxosrules plant bugs in the same way.
+// as docs/teaching/what-if.md describes. The tests in internal/checkers/paxosrules plant bugs in the same way.
 package textbookpaxos
 
 import (

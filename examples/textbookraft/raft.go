@@ -3,7 +3,7 @@
 // the leader where to resume (§5.3).
 //
 // To find out what breaks if a rule is changed, copy this directory, change a line and run the test,
-// as docs/teaching/what-if.md describes. The tests in internal/raftrules plant bugs in the same way.
+// as docs/teaching/what-if.md describes. The tests in internal/checkers/raftrules plant bugs in the same way.
 package textbookraft
 
 import (

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/served"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"

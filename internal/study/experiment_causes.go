@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/study/control"
-	"quorumlab/internal/study/critical"
-	"quorumlab/internal/study/served"
 	"quorumlab/internal/text/digits"
 	"quorumlab/lab"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/study/critical"
+	"quorumlab/internal/measure/critical"
 	"quorumlab/sim"
 )
 

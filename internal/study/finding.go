@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"quorumlab/internal/study/stats"
+	"quorumlab/internal/measure/stats"
 )
 
 // finding is a conclusion that the study draws about one metric.

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/study/stats"
+	"quorumlab/internal/measure/stats"
 	"quorumlab/lab"
 )
 

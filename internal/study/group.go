@@ -9,7 +9,7 @@ import (
 	"strings"
 	"unicode"
 
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/text/names"
 	"quorumlab/sim"
 )

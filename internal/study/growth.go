@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/study/served"
-	"quorumlab/internal/study/stats"
+	"quorumlab/internal/measure/served"
+	"quorumlab/internal/measure/stats"
 	"quorumlab/lab"
 	"quorumlab/plots/data"
 	"quorumlab/sim"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/study/critical"
+	"quorumlab/internal/measure/critical"
 	"quorumlab/internal/text/names"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"quorumlab/internal/study/stats"
+	"quorumlab/internal/measure/stats"
 )
 
 // distributionSlide returns the slide for the distributions of a study's metrics, or for the cumulative

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 )

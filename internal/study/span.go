@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 	"quorumlab/sim"

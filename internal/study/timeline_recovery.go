@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sort"
 
-	"quorumlab/internal/study/stats"
+	"quorumlab/internal/measure/stats"
 )
 
 // recoveredShare is the fraction of its earlier throughput that a run must regain to recover.

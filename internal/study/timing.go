@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/served"
 	"quorumlab/lab"
 )
 

@@ -6,8 +6,8 @@ package study
 import (
 	"time"
 
-	"quorumlab/internal/study/critical"
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/measure/served"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )

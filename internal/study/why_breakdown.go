@@ -10,8 +10,8 @@ import (
 	"sort"
 	"time"
 
-	"quorumlab/internal/study/critical"
-	"quorumlab/internal/study/stats"
+	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/measure/stats"
 	"quorumlab/internal/text/digits"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/study/critical"
+	"quorumlab/internal/measure/critical"
 	"quorumlab/internal/text/digits"
 	"quorumlab/lab"
 	"quorumlab/linearizability"

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/study/critical"
+	"quorumlab/internal/measure/critical"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/digits"
 	"quorumlab/lab"

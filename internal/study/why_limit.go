@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/study/critical"
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 	"quorumlab/plots/data"

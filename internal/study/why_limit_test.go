@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"quorumlab/internal/study/critical"
+	"quorumlab/internal/measure/critical"
 	"quorumlab/internal/testing/testflags"
 )
 

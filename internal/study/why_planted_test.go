@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/study/critical"
-	"quorumlab/internal/study/stats"
+	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/measure/stats"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"

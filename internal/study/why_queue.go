@@ -6,8 +6,8 @@ import (
 	"sort"
 	"time"
 
-	"quorumlab/internal/study/critical"
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/text/latency"
 	"quorumlab/lab/workload"
 	"quorumlab/node"

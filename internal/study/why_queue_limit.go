@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/study/critical"
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/text/latency"
 	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"

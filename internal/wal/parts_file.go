@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 	"quorumlab/node"
 )
 

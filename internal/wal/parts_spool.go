@@ -1,6 +1,6 @@
 package wal
 
-import "quorumlab/internal/blob"
+import "quorumlab/internal/consensus/blob"
 
 // Spool accumulates a snapshot that is received from another server in chunks. The zero value is an
 // empty spool.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 // The log's integrity checks overlap, so random corruption rarely reveals a missing check. Each

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"quorumlab/internal/history/effects"
+	"quorumlab/internal/checkers/effects"
 )
 
 // effectKey is an idempotency key of a side effect.

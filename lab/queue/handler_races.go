@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/effects"
+	"quorumlab/internal/checkers/effects"
 	"quorumlab/internal/simulation/draws"
 	"quorumlab/lab/internal/trials"
 	"quorumlab/sim"

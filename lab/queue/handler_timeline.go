@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/history/effects"
+	"quorumlab/internal/checkers/effects"
 	"quorumlab/internal/text/names"
 	"quorumlab/mq"
 )

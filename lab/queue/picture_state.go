@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 	"quorumlab/internal/queue/mqview"
 	"quorumlab/internal/simulation/picture"
 	"quorumlab/mq"

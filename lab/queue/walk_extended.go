@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/simulation/draws"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // extendedWalk extends walk with the commands that only the AMQP and MQTT servers use. All of its

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/history/historyfile"
-	"quorumlab/internal/history/position"
+	"quorumlab/internal/checkers/historyfile"
+	"quorumlab/internal/checkers/position"
 	"quorumlab/linearizability"
 )
 

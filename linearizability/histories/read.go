@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"io"
 
-	"quorumlab/internal/history/historyfile"
-	"quorumlab/internal/history/position"
+	"quorumlab/internal/checkers/etcd"
+	"quorumlab/internal/checkers/historyfile"
+	"quorumlab/internal/checkers/position"
 	"quorumlab/linearizability"
-	"quorumlab/linearizability/etcd"
 	"quorumlab/transactions"
 )
 

@@ -3,7 +3,7 @@ package histories
 import (
 	"slices"
 
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/linearizability"
 )
 

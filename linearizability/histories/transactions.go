@@ -9,7 +9,7 @@ import (
 	"math"
 	"slices"
 
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/linearizability"
 	"quorumlab/transactions"
 )

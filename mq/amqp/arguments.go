@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/server/unsupported"
 	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // queueType is a bit set of RabbitMQ queue types. This server implements all types in the same way,

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 // publisher is a fake connection whose client publishes the same message repeatedly. It counts

@@ -3,9 +3,9 @@ package amqp
 import (
 	"time"
 
+	"quorumlab/internal/server/frontend"
 	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
-	"quorumlab/mq/internal/frontend"
 )
 
 // machineTime is a time on the clock of the queue's state machine.

@@ -1,6 +1,6 @@
 package amqp_test
 
-import "quorumlab/mq/table"
+import "quorumlab/internal/queue/table"
 
 // defaultScripts check how the server interprets fields that a client leaves empty.
 // TestConversations runs them.

@@ -19,9 +19,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/server/budget"
 	"quorumlab/mq/broker"
-	"quorumlab/mq/table"
 )
 
 // scripts is a set of named, fixed conversations. They cover cases that the random sequences do

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"time"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // reasons maps each dead-letter reason to the name that RabbitMQ uses for it.

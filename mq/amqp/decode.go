@@ -3,7 +3,7 @@ package amqp
 import (
 	"encoding/binary"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 // reader decodes the fields of a method frame. After an error, it returns only zero values.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // encodeArguments encodes a declaration's arguments so that they can be stored in the queue and

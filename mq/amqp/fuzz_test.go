@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq/broker"
-	"quorumlab/mq/table"
 )
 
 // input is a fake connection whose client sends fixed bytes. It records the server's output.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/queue/table"
+	"quorumlab/internal/server/frontend"
 	"quorumlab/internal/server/vhost"
-	"quorumlab/mq/internal/frontend"
-	"quorumlab/mq/table"
 )
 
 // These are the connection parameters that the server proposes. The values match RabbitMQ's

@@ -10,9 +10,9 @@ import (
 	client "github.com/rabbitmq/amqp091-go"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/server/frontend"
 	"quorumlab/mq/amqp"
 	"quorumlab/mq/broker"
-	"quorumlab/mq/internal/frontend"
 )
 
 // leasePressureQueue is a queue whose lease pressure (the memory used by unacknowledged messages) is

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // RabbitMQ treats * and # as ordinary characters when they are part of a longer word, as in

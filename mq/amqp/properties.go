@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 // properties holds a message's properties in encoded form, with nil for an absent property. Most

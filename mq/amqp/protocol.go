@@ -5,7 +5,7 @@ package amqp
 import (
 	"encoding/binary"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/server/roster"
-	"quorumlab/mq/table"
 )
 
 // maxClientProperties is the maximum encoded size of the client properties that a connection

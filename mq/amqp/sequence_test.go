@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 // sequence is a random conversation between two connections and a server. It avoids

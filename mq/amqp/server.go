@@ -8,10 +8,10 @@ import (
 	"sync"
 
 	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/frontend"
 	"quorumlab/internal/server/refusals"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
-	"quorumlab/mq/internal/frontend"
 )
 
 // Queue is the message queue that a [Server] exposes to its clients. Package broker provides

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 // wire is a raw client that sends arbitrary frames and reports every method that it receives. A

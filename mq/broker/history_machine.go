@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 	"quorumlab/mq"
 	"quorumlab/rsm"
 )

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"sync/atomic"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 	"quorumlab/internal/system/resources"
 )
 

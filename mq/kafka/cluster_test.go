@@ -129,7 +129,7 @@ func TestLogsAreStoredOnDisk(t *testing.T) {
 	})
 }
 
-// BenchmarkCluster is intended for profiling. The benchmark in internal/clients measures three
+// BenchmarkCluster is intended for profiling. The benchmark in internal/suites/clients measures three
 // separate processes.
 func BenchmarkCluster(b *testing.B) {
 	c := connect(b, startCluster(b, "raft", b.TempDir()).addresses[0])

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
+	"quorumlab/internal/server/records"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"quorumlab/internal/server/budget"
-	"quorumlab/mq/internal/frontend"
+	"quorumlab/internal/server/frontend"
 )
 
 const (

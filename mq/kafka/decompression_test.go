@@ -10,7 +10,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/queue/topics/records"
+	"quorumlab/internal/server/records"
 	"quorumlab/internal/testing/testflags"
 )
 

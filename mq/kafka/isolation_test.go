@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
 	"quorumlab/internal/server/memnet"
+	"quorumlab/internal/server/records"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/front"

@@ -4,7 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
+	"quorumlab/internal/server/records"
 )
 
 // These timestamps have special meanings in a ListOffsets request.

@@ -4,8 +4,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
 	"quorumlab/internal/server/budget"
+	"quorumlab/internal/server/records"
 )
 
 // decodedBytes estimates the memory needed to process a request, in addition to its encoded size.

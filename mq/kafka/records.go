@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
+	"quorumlab/internal/server/records"
 )
 
 const (

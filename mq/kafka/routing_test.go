@@ -11,11 +11,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
 	"quorumlab/mq/amqp"
 	"quorumlab/mq/broker"
 	"quorumlab/mq/kafka"
-	"quorumlab/mq/table"
 )
 
 func TestExchangeRoutesIntoTopic(t *testing.T) {

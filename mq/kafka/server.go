@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorumlab/internal/server/frontend"
 	"quorumlab/mq/front"
-	"quorumlab/mq/internal/frontend"
 )
 
 // Queue is the message queue that a [Server] exposes to its clients. Package broker provides

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // In AMQP 0-9-1 (§4.2.6.1), a 16-bit field of flags indicates which properties a message has. The

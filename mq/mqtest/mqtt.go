@@ -10,11 +10,11 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/server/mqstory"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 	"quorumlab/mq/mqtt"
-	"quorumlab/mq/table"
 )
 
 // MQTT starts a broker for MQTT 3.1, 3.1.1 and 5 that is shut down when the test ends. Clients need

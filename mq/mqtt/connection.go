@@ -10,7 +10,7 @@ import (
 	"github.com/eclipse/paho.golang/packets"
 
 	"quorumlab/internal/server/budget"
-	"quorumlab/mq/internal/frontend"
+	"quorumlab/internal/server/frontend"
 )
 
 const (

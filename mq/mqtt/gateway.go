@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorumlab/internal/server/frontend"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
-	"quorumlab/mq/internal/frontend"
 )
 
 // exchange is the exchange to which all MQTT messages are published, with the topic as the routing

@@ -7,8 +7,8 @@ import (
 
 	"github.com/eclipse/paho.golang/packets"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // These headers store the MQTT metadata of a queued message. They are also visible to AMQP clients.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"quorumlab/internal/server/frontend"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
-	"quorumlab/mq/internal/frontend"
 )
 
 // To detect failed servers, each gateway holds the lease on a message that contains its ID. When

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"net"
 
+	"quorumlab/internal/server/frontend"
 	"quorumlab/mq/front"
-	"quorumlab/mq/internal/frontend"
 )
 
 // Queue is the message queue that a [Server] exposes to its clients. Package broker provides

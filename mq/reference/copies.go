@@ -3,8 +3,8 @@ package reference
 import (
 	"slices"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // copies returns the additional routing keys listed in the named headers.

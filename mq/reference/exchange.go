@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 type exchange struct {

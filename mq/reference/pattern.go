@@ -5,8 +5,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // validPattern reports whether pattern is a valid binding pattern for the exchange type.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
 	"quorumlab/internal/server/mqstory"
+	"quorumlab/internal/server/records"
 	"quorumlab/internal/server/topicview"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"

@@ -7,9 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/server/mqstory"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // fixture is a test fixture that combines a broker's state machine with a loss checker and its wire log.

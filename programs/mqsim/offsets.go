@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
 	"quorumlab/internal/server/mqstory"
+	"quorumlab/internal/server/records"
 	"quorumlab/internal/server/topicview"
 	"quorumlab/mq"
 )

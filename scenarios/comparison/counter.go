@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/measure/watch"
 	"quorumlab/internal/simulation/describe"
-	"quorumlab/internal/study/watch"
 	"quorumlab/node"
 	"quorumlab/sim"
 )

@@ -4,8 +4,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/study"
-	"quorumlab/internal/study/served"
 	"quorumlab/lab"
 
 	"quorumlab/sim"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"quorumlab/internal/draw/figure"
 	"quorumlab/internal/study"
-	"quorumlab/internal/study/figure"
 	"quorumlab/internal/system/ballast"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/testing/resultpage"

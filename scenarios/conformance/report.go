@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/checkers/evidence"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/shell"
 	"quorumlab/internal/text/table"

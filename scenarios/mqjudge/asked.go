@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/effects"
+	"quorumlab/internal/checkers/effects"
 	"quorumlab/internal/text/blame"
 	"quorumlab/linearizability"
 	"quorumlab/mq"

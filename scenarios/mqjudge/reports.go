@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/effects"
+	"quorumlab/internal/checkers/effects"
 	"quorumlab/mq"
 	"quorumlab/mq/reference"
 )

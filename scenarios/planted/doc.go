@@ -39,7 +39,7 @@
 //
 // "Scenario" overrides the default scenario, which is:
 //
-//   - duels for paxos/synod, insync-swarm for scenarios/insync, and mqtt-swarm for scenarios/mqtt;
+//   - duels for paxos/synod, insync-swarm for scenarios/insync, and mqtt-swarm for internal/queue/mqtt;
 //   - kafka-swarm for Kafka topics and their clients;
 //   - queue-swarm for the message queue, its checker and its clients;
 //   - swarm for everything else.

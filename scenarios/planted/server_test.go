@@ -18,7 +18,7 @@ import (
 var plantInServer = flag.Bool("server", false, "plant the bugs in the server directory, which takes minutes")
 
 // serverTests is the package that runs the complete queue server on simulated machines.
-var serverTests = filepath.Join(root, "mq", "internal", "servertest")
+var serverTests = filepath.Join(root, "internal", "suites", "servertest")
 
 // triedFirst matches the patch header that names the runs that usually find the bug.
 var triedFirst = regexp.MustCompile(`(?m)^Try first: (\S+)$`)

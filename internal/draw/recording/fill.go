@@ -1,6 +1,6 @@
 package recording
 
-import "quorumlab/internal/study/critical"
+import "quorumlab/internal/measure/critical"
 
 // Fill is the colour and pattern used to draw a latency component. It matches the fill used in
 // study figures.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/simulation/narrator"
+	"quorumlab/internal/narrative/narrator"
 	"quorumlab/node"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/measure/critical"
 	"quorumlab/internal/study"
-	"quorumlab/internal/study/critical"
 )
 
 // SlowestPath is the name that selects the critical path of a run's slowest operation.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"quorumlab/internal/checkers/paperrules"
 	"quorumlab/internal/grading/steer"
 	"quorumlab/internal/grading/steps"
-	"quorumlab/internal/paperrules"
 	"quorumlab/node"
 	"quorumlab/rsm"
 	"quorumlab/sim"

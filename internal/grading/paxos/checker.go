@@ -1,8 +1,8 @@
 package paxos
 
 import (
+	"quorumlab/internal/checkers/paxosrules"
 	"quorumlab/internal/grading/cluster"
-	"quorumlab/internal/paxosrules"
 )
 
 // guarantees is the set of rules whose violation costs points. The rules about promises can

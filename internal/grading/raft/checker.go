@@ -3,8 +3,8 @@ package raft
 import (
 	"strings"
 
+	"quorumlab/internal/checkers/raftrules"
 	"quorumlab/internal/grading/cluster"
-	"quorumlab/internal/raftrules"
 	"quorumlab/node"
 )
 

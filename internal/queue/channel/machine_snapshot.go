@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 	"quorumlab/mq"
 	"quorumlab/rsm"
 )

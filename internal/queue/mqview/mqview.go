@@ -4,7 +4,7 @@ package mqview
 import (
 	"time"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 // State is the contents of a machine at one point in time. Each list is sorted by name.

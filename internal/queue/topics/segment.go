@@ -3,7 +3,7 @@ package topics
 import (
 	"time"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 // segmentBytes is the maximum size of a segment that contains more than one batch. It is much

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/blob"
+	"quorumlab/internal/consensus/blob"
 )
 
 // A snapshot has the following layout:

@@ -11,10 +11,10 @@ import (
 
 	client "github.com/rabbitmq/amqp091-go"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
-	"quorumlab/mq/table"
 )
 
 // binding is the JSON definition of a binding.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"quorumlab/internal/queue/topics"
-	"quorumlab/internal/queue/topics/records"
+	"quorumlab/internal/server/records"
 	"quorumlab/internal/server/topicview"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"

@@ -15,9 +15,9 @@ import (
 
 	client "github.com/rabbitmq/amqp091-go"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/text/strictjson"
 	"quorumlab/mq"
-	"quorumlab/mq/table"
 )
 
 // decodeJSON decodes text into v. It ignores unknown fields, because RabbitMQ and its tools send

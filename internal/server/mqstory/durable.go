@@ -3,7 +3,7 @@ package mqstory
 import (
 	"time"
 
-	"quorumlab/mq/table"
+	"quorumlab/internal/queue/table"
 )
 
 // DeclaredWith reports whether the arguments that package amqp stores with a queue or exchange

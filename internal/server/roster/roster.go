@@ -5,8 +5,8 @@ import (
 	"net"
 	"time"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/internal/server/vhost"
-	"quorumlab/mq/table"
 )
 
 // Connection describes an open AMQP connection.

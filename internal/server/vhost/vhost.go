@@ -18,9 +18,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"quorumlab/internal/queue/table"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
-	"quorumlab/mq/table"
 )
 
 // Host is the name of a virtual host.

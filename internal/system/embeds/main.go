@@ -36,10 +36,10 @@ var variables = []variable{
 		roots: []string{
 			"go.mod", "go.sum", "source.go",
 			"cmd", "host", "internal", "lab", "linearizability", "mq", "node", "paxos", "play", "plots",
-			"programs/toolchain", "raft", "report", "rsm", "scenarios", "sim", "trace", "transactions",
+			"raft", "report", "rsm", "scenarios", "sim", "trace", "transactions",
 			"paxos/synod/testdata/traces", "paxos/testdata/traces", "raft/testdata/traces",
 		},
-		except: []string{"internal/browser", "internal/clients"}, // separate modules
+		except: []string{"internal/suites/browser", "internal/suites/clients"}, // separate modules
 	},
 	{
 		name:    "Exercises",

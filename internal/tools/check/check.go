@@ -9,7 +9,7 @@ import (
 	"runtime/debug"
 	"time"
 
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/tools/cli"
 	"quorumlab/linearizability"

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"quorumlab/internal/checkers/etcd"
 	"quorumlab/linearizability"
-	"quorumlab/linearizability/etcd"
 	"quorumlab/linearizability/histories"
 )
 

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/linearizability"
 	"quorumlab/linearizability/histories"
 )

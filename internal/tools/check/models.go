@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/linearizability"
 )
 

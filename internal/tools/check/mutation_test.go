@@ -36,7 +36,7 @@ type subject struct {
 type state map[string]any
 
 // TestMutations changes one response in a valid history, encodes the history in one of the formats, and
-// compares the verdict with brute force. Package linearizability/etcd has a similar test for its model.
+// compares the verdict with brute force. Package internal/checkers/etcd has a similar test for its model.
 func TestMutations(t *testing.T) {
 	for name, s := range subjects() {
 		t.Run(name, func(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/consistency"
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/consistency"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/linearizability"
 	"quorumlab/linearizability/histories"
 )

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"regexp"
 
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/linearizability"
 	"quorumlab/linearizability/histories"
 )

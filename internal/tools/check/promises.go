@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/history/consistency"
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/consistency"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/linearizability"
 )
 

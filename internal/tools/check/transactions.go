@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/historyfile"
+	"quorumlab/internal/checkers/historyfile"
 	"quorumlab/linearizability"
 	"quorumlab/linearizability/histories"
 	"quorumlab/transactions"

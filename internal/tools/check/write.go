@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"quorumlab/internal/history/witness"
-	"quorumlab/internal/sequence"
-	"quorumlab/internal/sequence/slide"
+	"quorumlab/internal/checkers/witness"
+	"quorumlab/internal/draw/slide"
+	"quorumlab/internal/narrative/sequence"
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/internal/system/outfile"
 	"quorumlab/internal/text/shell"

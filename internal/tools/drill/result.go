@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"quorumlab/internal/history/consistency"
+	"quorumlab/internal/checkers/consistency"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/tools/drill/client"
 	"quorumlab/linearizability"

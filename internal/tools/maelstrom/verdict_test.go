@@ -358,5 +358,5 @@ func TestHTMLReportUsesNodeNames(t *testing.T) {
 	assert.Equal(t, 2, write.Machine)
 	assert.Contains(t, write.Text, `"S1"`, "text written by a node must not be rewritten")
 	lost := events[slices.IndexFunc(events, func(e recording.Event) bool { return e.Kind == "dropped" })]
-	assert.Equal(t, lost.At, recording.Position.At)
+	assert.Equal(t, lost.At, shown.Position.At)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
-	"quorumlab/programs/toolchain"
+	"quorumlab/internal/tools/toolchain"
 )
 
 // dirWith returns a new temporary directory that contains the given files.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/study/served"
+	"quorumlab/internal/measure/served"
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"

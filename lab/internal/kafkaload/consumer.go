@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/history/consistency"
+	"quorumlab/internal/checkers/consistency"
 	"quorumlab/internal/queue/topics"
 	"quorumlab/internal/simulation/draws"
 	"quorumlab/linearizability"

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"quorumlab/internal/history/consistency"
+	"quorumlab/internal/checkers/consistency"
 	"quorumlab/internal/queue/topics"
 	"quorumlab/internal/text/blame"
 	"quorumlab/lab/workload"

@@ -3,7 +3,7 @@ package kafkaload
 import (
 	"time"
 
-	"quorumlab/internal/history/consistency"
+	"quorumlab/internal/checkers/consistency"
 	"quorumlab/internal/queue/topics"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"

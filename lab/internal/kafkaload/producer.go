@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"quorumlab/internal/history/consistency"
+	"quorumlab/internal/checkers/consistency"
 	"quorumlab/internal/queue/topics"
 	"quorumlab/linearizability"
 )

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/vr"
-	"quorumlab/internal/history/evidence"
+	"quorumlab/internal/checkers/evidence"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/linearizability"

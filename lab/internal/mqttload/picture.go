@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
+	"quorumlab/internal/queue/mqtt"
 	"quorumlab/internal/simulation/picture"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
-	"quorumlab/scenarios/mqtt"
 	"quorumlab/sim"
 )
 

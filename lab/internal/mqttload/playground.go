@@ -5,10 +5,10 @@ import (
 	"strconv"
 	"time"
 
+	"quorumlab/internal/queue/mqtt"
 	"quorumlab/internal/simulation/picture"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
-	"quorumlab/scenarios/mqtt"
 	"quorumlab/sim"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/narrative/causal"
 	"quorumlab/sim"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"quorumlab/internal/simulation/causal"
+	"quorumlab/internal/narrative/causal"
 	"quorumlab/sim"
 )
 

@@ -1,0 +1,69 @@
+package slide
+
+import (
+	"bytes"
+	"fmt"
+
+	"gonum.org/v1/plot/vg"
+
+	"quorumlab/internal/draw/canvas"
+	"quorumlab/internal/narrative/sequence"
+	"quorumlab/internal/system/atomicfile"
+)
+
+// Render lays out a diagram and returns an SVG, a PNG and a PDF file for each slide.
+func Render(d sequence.Diagram) (files []sequence.File) {
+	for i, s := range Layout(d) {
+		name := "sequence"
+		if i > 0 {
+			name = fmt.Sprint("sequence-", i+1)
+		}
+		files = append(files, inEachFormat(name, s.Title, d.Description, s.Draw)...)
+	}
+	return files
+}
+
+// RenderHistory returns the files of a history slide, followed by Porcupine's page for the same
+// operations. Their names begin with violationName for a violation, and otherwise with "history".
+// The result is empty if the history has no verdict or no successful operation.
+func RenderHistory(request sequence.History, violationName string) []sequence.File {
+	h := layOutHistory(request)
+	if h == nil {
+		return nil
+	}
+	name := "history"
+	if h.Violation {
+		name = violationName
+	}
+	files := inEachFormat(name, h.Title, request.Description, h.draw)
+	if h.WritePage == nil {
+		return files
+	}
+	return append(files, sequence.File{Name: name + "-porcupine.html", Write: func(path string) error {
+		var page bytes.Buffer
+		if err := h.WritePage(&page); err != nil {
+			return fmt.Errorf("drawing %q: %w", path, err)
+		}
+		return atomicfile.Write(path, page.Bytes(), 0o644)
+	}})
+}
+
+func inEachFormat(name, title, description string, draw func(vg.Canvas)) []sequence.File {
+	return []sequence.File{
+		fileOf(name+".svg", canvas.SVG(description), draw),
+		fileOf(name+".png", canvas.PNG, draw),
+		fileOf(name+".pdf", canvas.PDF(title), draw),
+	}
+}
+
+func fileOf(name string, format canvas.Format, draw func(vg.Canvas)) sequence.File {
+	return sequence.File{Name: name, Write: func(path string) error {
+		c := format(width, height)
+		draw(c)
+		content, err := canvas.Encode(c)
+		if err != nil {
+			return fmt.Errorf("drawing %q: %w", path, err)
+		}
+		return atomicfile.Write(path, content, 0o644)
+	}}
+}
