@@ -2,7 +2,7 @@
 // The figures of a study on the page. Beside each panel, a card lists the parts of the point that the user has
 // pointed at, focused or tapped.
 
-/** @typedef {{name: string, panels: StudyPanel[], caption: string}} StudyView */
+/** @typedef {{name: string, panels: StudyPanel[], caption: string, specific: string[] | null}} StudyView */
 /** @typedef {{panels: StudyPanel[], views: StudyView[] | null}} StudyFigures */
 
 (() => {
@@ -163,11 +163,13 @@
    * @param {string} format
    */
   async function save(view, format) {
-    const { panels, title, sentence, notes, method, fileName } = /** @type {StudyResults} */ (figures);
-    const warnings = (notes ?? []).filter((note) => !view?.caption.includes(note));
+    const { panels, title, sentence, notes, method, fileName, views } = /** @type {StudyResults} */ (figures);
+    const aboutViews = (views ?? []).flatMap((other) => other.specific ?? []);
+    const isGeneral = (/** @type {string} */ text) => !aboutViews.includes(text);
+    const warnings = (notes ?? []).filter((note) => isGeneral(note) && !view?.caption.includes(note));
     const image = view
       ? play.studyImage(view.panels, viewOf, { title, subtitle: `The ${nameOf(view)}`, warnings, method: view.caption })
-      : play.studyImage(panels, meansOf, { title, subtitle: sentence, warnings, method: method.join(" ") });
+      : play.studyImage(panels, meansOf, { title, subtitle: sentence, warnings, method: method.filter(isGeneral).join(" ") });
     play.download(`${fileName}${view ? `-${view.name}` : ""}.${format}`, await play.imageFile(image, format));
   }
 

@@ -72,6 +72,19 @@ func pixelsOf(picture image.Image, colour string) (count int) {
 	return count
 }
 
+func TestStudyImageOmitsNotesAboutOtherFigures(t *testing.T) {
+	ctx := read(t, player(t)+"/study.html#scenario=leader-crash&vary=servers=3,5&measure=gap&seeds=2&why=off&timeline=on")
+	until(t, ctx, studyEnded)
+	for figure, want := range map[string]bool{"#study-results": false, "#study-timeline-figure": true} {
+		text := charactersIn(t, downloadBy(t, ctx, click(figure+` > p > [data-save="svg"]`)).Content)
+		for _, aboutTimeline := range []string{"has no timeline", "Each run is shifted"} {
+			if got := strings.Contains(text, withoutSpace(aboutTimeline)); got != want {
+				t.Errorf("%s: the image contains %q: %t, want %t", figure, aboutTimeline, got, want)
+			}
+		}
+	}
+}
+
 // Each figure's image has the page's text, and the colours of the page's legend.
 func TestStudySavesImages(t *testing.T) {
 	const (
