@@ -61,8 +61,12 @@ func (m *member) isOutgrownBy(id node.ID, p *peer) bool {
 	if p.ID != "" && p.ID == m.credentials.ID {
 		// The peer has data from this cluster, which only this server could have sent it. The two
 		// are incompatible only if this server has since been restored from a backup, or has been
-		// upgraded without waiting for the peer.
-		return m.isSoleMember() && !p.Empty
+		// upgraded without waiting for the peer. An upgrade rightly ignores a server whose join is
+		// unfinished, so the peer must also know something that this server does not.
+		own := m.history()
+		hasJoined := slices.Contains(p.Members, id) // release 0.15 does not report its members
+		hasOtherCommands := p.History.End.Commands > own.End.Commands || own.contradicts(p.History)
+		return m.isSoleMember() && !p.Empty && (hasJoined || hasOtherCommands)
 	}
 	listsBoth := slices.Contains(p.Members, id) && slices.Contains(p.Members, m.env.ID())
 	if !listsBoth || p.Join.ID == 0 || m.lost() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/server/upgrade"
 	"quorumlab/node"
 )
 
@@ -69,6 +70,10 @@ func TestSoleMemberExitsIfItMissedClaim(t *testing.T) {
 
 func TestSoleMemberExitsOnlyForServerThatJoinedIt(t *testing.T) {
 	otherCluster := func(g *greeting) { g.ID, g.Cluster = "OTHER", "EARLIER" }
+	beforeUpgrade := func(g *greeting) {
+		g.Release, g.Format, g.Level = upgrade.Release05, upgrade.Release05, upgrade.Release05
+		g.Members, g.Join = nil, claim{}
+	}
 	for name, test := range map[string]struct {
 		change func(*greeting)
 		exits  bool
@@ -76,6 +81,19 @@ func TestSoleMemberExitsOnlyForServerThatJoinedIt(t *testing.T) {
 		"conflicting history":   {func(g *greeting) { g.History.End.Hash++ }, true},
 		"upgraded cluster":      {func(g *greeting) { g.Level++ }, true},
 		"earlier grown cluster": {otherCluster, true},
+		"longer history under release 0.15": {func(g *greeting) {
+			beforeUpgrade(g)
+			g.History.End.Commands++
+		}, true},
+		"conflicting history under release 0.15": {func(g *greeting) {
+			beforeUpgrade(g)
+			g.History.End.Hash++
+		}, true},
+		"unfinished join under release 0.15": {beforeUpgrade, false},
+		"unfinished join from before an upgrade": {func(g *greeting) {
+			beforeUpgrade(g)
+			g.Release, g.Members = upgrade.Current, []node.ID{1}
+		}, false},
 		"cluster without a join": {func(g *greeting) {
 			otherCluster(g)
 			g.Join = claim{}
