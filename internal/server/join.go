@@ -39,9 +39,12 @@ func (c *Config) administratorID() node.ID { return node.ID(maxServerID + c.ID) 
 // routed by client ID, so two attempts with one server ID must not share it.
 func randomClientID() node.ID { return node.ID(2*maxServerID + 1 + mathrand.IntN(1<<30)) }
 
-// identifyCluster queries the other servers in --peers, and checks that this server's protocol and
-// passwords suit their cluster.
+// identifyCluster queries the other servers in --peers, and checks that this server's certificate,
+// protocol and passwords suit their cluster.
 func (c *Config) identifyCluster(ctx context.Context, m *members, security security) (broker.Identity, error) {
+	if err := security.checkOwnAddress(m.peers[node.ID(c.ID)]); err != nil {
+		return broker.Identity{}, err
+	}
 	found, err := broker.Identify(ctx, randomClientID(), m.others(node.ID(c.ID)), security.tls)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):

@@ -87,6 +87,24 @@ func (s security) checkJoin(cluster broker.Identity) error {
 	return nil
 }
 
+// checkOwnAddress returns an error if a joining server's certificate is not valid for its address.
+// The members do not check the host of a server that dials them, so they would store its claim,
+// although nobody could then connect to it.
+func (s security) checkOwnAddress(address string) error {
+	if s.tls == nil {
+		return nil
+	}
+	certificate, err := x509.ParseCertificate(s.tls.Certificates[0].Certificate[0])
+	if err != nil {
+		return fmt.Errorf("--tls: %w", err)
+	}
+	name, _, _ := net.SplitHostPort(address) // members.add has validated the address
+	if err := certificate.VerifyHostname(name); err != nil {
+		return fmt.Errorf("--tls: %w; issue a certificate for %q with the cluster's CA, or correct this server's address in --peers", err, name)
+	}
+	return nil
+}
+
 // exposure returns a phrase for a security warning that describes what an unauthorised user could
 // do on a port. The port is identified by the flag that sets its address.
 func (s security) exposure(flag string) string {

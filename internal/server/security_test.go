@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,4 +102,23 @@ func TestJoinNeedsCertificateFromClusterAuthority(t *testing.T) {
 			c.requireWhole(1, 2, 4)
 		})
 	}
+}
+
+// The certificate is valid for 127.0.0.1, but not for localhost.
+func TestJoinNeedsCertificateForOwnAddress(t *testing.T) {
+	t.Parallel()
+	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
+		certificates := testtls.Folder(t)
+		c.adjust = func(config *Config) { config.TLS = certificates }
+		c.createWithDeadServer()
+		config := c.joinFlags(4, 1, 2)
+		config.Peers[0] = strings.Replace(config.Peers[0], "127.0.0.1", "localhost", 1)
+		s, err := Start(t.Context(), config)
+		if err == nil {
+			_ = s.Stop()
+		}
+		require.ErrorContains(t, err, `issue a certificate for "localhost" with the cluster's CA, or correct this server's address`)
+		c.join(4, 1, 2) // the rejected join has not used up the ID
+		c.requireWhole(1, 2, 4)
+	})
 }
