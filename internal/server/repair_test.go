@@ -308,3 +308,21 @@ func TestConflictingHistoryAfterJoin(t *testing.T) {
 		c.followReplaceAdvice(err, 2, members)
 	})
 }
+
+// Without --id, the directory of a single server looks as if the other servers' data had been lost.
+func TestSplitClusterStartedWithoutID(t *testing.T) {
+	t.Parallel()
+	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
+		c.splitProcess()
+		c.join(4, 1, 2, 3)
+		c.publish(1, 5, 0)
+		for _, id := range []node.ID{1, 4} {
+			c.stop(id)
+			config := c.flags(0)
+			config.Dir = c.dirOf(id)
+			require.ErrorContains(t, c.awaitExit(config), fmt.Sprintf("do neither, but add --id %d and --peers", id))
+			c.start(c.flags(id, 1, 2, 3, 4))
+		}
+		c.requireWhole(1, 2, 3, 4)
+	})
+}

@@ -298,7 +298,7 @@ func (c *cluster) backUp(id node.ID) (restore func()) {
 // These phrases identify the remedies that errors advise. The tests follow them with cluster.join and
 // cluster.rebuild.
 const (
-	replaceAdvice = "start a server with --join, a new ID and an empty --dir, and omit this server from its --peers"
+	replaceAdvice = "stop it permanently, start a server with --join, a new ID and an empty --dir, and omit this server from its --peers"
 	rebuildAdvice = "stop all servers and copy that --dir to each of them. In each copy, rename the numbered subdirectory to that server's ID and delete the dotfiles in it"
 )
 

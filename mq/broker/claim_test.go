@@ -211,3 +211,58 @@ func TestAdviceOmitsRepairAfterJoin(t *testing.T) {
 	assert.NotContains(t, m.adviseOnStart(cause).Error(), "aside")
 	assert.ErrorContains(t, m.adviseOnStart(cause), replaceAdvice)
 }
+
+func TestUnfinishedJoinReportsUpgrade(t *testing.T) {
+	c := newFakeCluster(t, "raft", 3)
+	c.startNewServer(4, []node.ID{1, 2, 3}, 1, 2, 3)
+	upgraded := c.servers[1].member.greeting
+	c.greetFrom(1, upgraded.String(), 2, 4) // the servers adopt the cluster ID
+	upgraded.Level++
+	c.greetFrom(1, upgraded.String(), 2, 4)
+	problem, servers := c.servers[4].member.findStall()
+	require.Contains(t, problem, "join again with an empty --dir and a higher --id")
+	require.Equal(t, []node.ID{1}, servers)
+	require.Empty(t, c.servers[2].member.upgradedDuringJoin(), "a member must keep its directory")
+}
+
+// replaceThirdServer replaces server 3 of a new cluster with server 4, while server 3 is paused.
+func replaceThirdServer(t *testing.T, protocol string) *fakeCluster {
+	c := newFakeCluster(t, protocol, 3)
+	c.startNewServer(4, []node.ID{1, 2, 3}, 1, 2)
+	require.Empty(t, c.offerChange(1, 1, 2, 4))
+	c.run(2*time.Second, 1, 2, 4)
+	return c
+}
+
+// If server 3 reported the membership in its log, a join that still lists it would advise the
+// operator to omit server 4.
+func TestRemovedServerReportsItsSuccessors(t *testing.T) {
+	for _, protocol := range Protocols() {
+		t.Run(protocol, func(t *testing.T) {
+			c := replaceThirdServer(t, protocol)
+			c.servers[1].member.notifyIfRemoved(3)
+			c.deliver(1, 3)
+			require.Equal(t, []node.ID{1, 2, 3}, c.servers[3].member.members())
+			response := c.offerClaim(3, claim{})
+			require.EqualValues(t, 4, response.Highest)
+			listed := map[node.ID]string{1: "a", 2: "b", 3: "c", 4: "d"}
+			round := claimRound{own: claim{5, "own"}, servers: listed}
+			_, err := round.check(3, response)
+			require.ErrorContains(t, err, "server 3 is no longer a member")
+		})
+	}
+}
+
+// Replacing a dead member lets an upgrade complete, so that member is incompatible if it returns.
+func TestRemovedServerReportsRemovalAfterUpgrade(t *testing.T) {
+	c := replaceThirdServer(t, "raft")
+	c.allowsExits = true
+	c.crash(3)
+	upgraded := c.servers[1].member.greeting
+	upgraded.Level++
+	for _, id := range []node.ID{1, 2, 4} {
+		c.greetFrom(id, upgraded.String(), 3)
+	}
+	c.run(mismatchGracePeriod+2*upgradeInterval, 3)
+	require.ErrorContains(t, c.servers[3].exit, "leave it stopped, and point its clients at servers [1 2 4]")
+}

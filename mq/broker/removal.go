@@ -71,7 +71,7 @@ func (m *member) replacedBy() []node.ID {
 	known := [][]node.ID{m.members()}
 	for _, id := range slices.Sorted(maps.Keys(m.responses)) {
 		// a server that is still joining knows only its configured peers
-		if t := m.responses[id].Testimony; t != nil && slices.Contains(t.Members, id) {
+		if t := m.responses[id].Testimony; t != nil && id <= highestID(t.Members) {
 			known = append(known, t.Members)
 		}
 	}

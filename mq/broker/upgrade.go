@@ -114,3 +114,17 @@ func (m *member) findUpgradeStall() (problem string, servers []node.ID) {
 		"start the listed servers with this release. If one of them is lost, start a server with --join, a new ID and an empty --dir, " +
 		"and omit the lost server from its --peers", servers
 }
+
+// upgradedDuringJoin returns the peers that reject this server because they reached a new level
+// before it became a member. An upgrade waits only for members.
+func (m *member) upgradedDuringJoin() (servers []node.ID) {
+	if m.lost() || m.env.ID() <= highestID(m.members()) {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.incompatible)) {
+		if p := m.incompatible[id]; p.ID == m.credentials.ID && p.Level > m.credentials.Format {
+			servers = append(servers, id)
+		}
+	}
+	return servers
+}
