@@ -20,7 +20,7 @@ import (
 var keep = flag.String("mistakes", "", "the file in which to keep the program with all mistakes, to run them by hand")
 
 // root is the repository's root directory, relative to a package directly below internal.
-const root = "../.."
+const root = "../../.."
 
 // Example is the name of a protocol that has a textbook implementation in examples.
 type Example string
