@@ -127,7 +127,7 @@ func (m *Machine) applyPublish(c Publish) ([]byte, *Error) {
 			}
 			return 0, err
 		}
-		targets, err = c.accepting(targets)
+		targets, err = acceptingTargets(&c, targets)
 		if err != nil && len(targets) == 0 {
 			return 0, err
 		}
@@ -139,9 +139,12 @@ func (m *Machine) applyPublish(c Publish) ([]byte, *Error) {
 	})
 }
 
-// accepting returns the targets that must store c's messages, and an error if any target rejects
-// them. Only SkipFull can produce both. The result reuses the storage of targets.
-func (c *Publish) accepting(targets []target) (accepted []target, rejection *Error) {
+// acceptingTargets returns the targets that must store c's messages, and an error if any target
+// rejects them. Only SkipFull can produce both. The result reuses the storage of targets.
+//
+// It is not a method, because every package that uses Publish would then recompile the generic
+// containers that a target refers to.
+func acceptingTargets(c *Publish, targets []target) (accepted []target, rejection *Error) {
 	accepted = targets[:0]
 	for _, t := range targets {
 		switch err := t.admits(c); {
