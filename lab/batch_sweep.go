@@ -433,12 +433,6 @@ func (s *scatter) sort() {
 	}
 }
 
-// Spread contains the values of one metric across all runs of a sweep.
-type Spread struct {
-	Name   string
-	Sorted []float64 // values in milliseconds, in ascending order
-}
-
 // Spreads returns the distribution across runs of the latency percentiles, the maximum latency, the
 // longest response gap and the time to elect the first leader. Each percentile excludes runs that
 // have too few operations to estimate it.
@@ -466,7 +460,7 @@ func (s *Sweep) WritePictures(dir string, scenario Scenario, p Protocol) (writte
 	}
 	command := runCommand(scenario, p, flags...)
 	name, mark := fmt.Sprintf("%s-%s-%d-", scenario.Name, p.Name, b.Count), commandMark(command)
-	pictures := renderer.Sweep(s, scenario, p, command)
+	pictures := renderer.Sweep(scenario, p, s.Spreads(), s.FirstSeed, s.Seeds, command)
 	for _, a := range pictures {
 		if old, err := os.ReadFile(filepath.Join(dir, name+a.Name)); err == nil && isSVG(a) && !bytes.Contains(old, []byte(mark)) {
 			name += mark + "-"

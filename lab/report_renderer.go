@@ -15,7 +15,7 @@ type Renderer interface {
 	// Comparison returns the figure in which [Test] compares all its protocols on the same seed.
 	Comparison(runs []*Result) []Artifact
 	// Sweep returns the figures for a sweep, which command reproduces.
-	Sweep(w *Sweep, s Scenario, p Protocol, command string) []Artifact
+	Sweep(s Scenario, p Protocol, spreads []Spread, firstSeed uint64, seeds int, command string) []Artifact
 	// ViolationPage returns an HTML page of the operations that prove a violation.
 	ViolationPage(r *Result) ([]byte, error)
 	// Diagram returns the slides of a sequence diagram, or no files if there is nothing to show.

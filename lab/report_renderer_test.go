@@ -41,6 +41,6 @@ func (f fakeRenderer) History(h sequence.History, violationName string) []sequen
 	return f.history(h, violationName)
 }
 
-func (fakeRenderer) Comparison([]*Result) []Artifact                     { return nil }
-func (fakeRenderer) Sweep(*Sweep, Scenario, Protocol, string) []Artifact { return nil }
-func (fakeRenderer) ViolationPage(*Result) ([]byte, error)               { return nil, nil }
+func (fakeRenderer) Comparison([]*Result) []Artifact                                    { return nil }
+func (fakeRenderer) Sweep(Scenario, Protocol, []Spread, uint64, int, string) []Artifact { return nil }
+func (fakeRenderer) ViolationPage(*Result) ([]byte, error)                              { return nil, nil }

@@ -23,8 +23,8 @@ func (renderer) Run(r *lab.Result, w lab.Window, slides []lab.Artifact) []lab.Ar
 
 func (renderer) Comparison(runs []*lab.Result) []lab.Artifact { return comparisonArtifacts(runs) }
 
-func (renderer) Sweep(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []lab.Artifact {
-	return sweepArtifacts(w, s, p, command)
+func (renderer) Sweep(s lab.Scenario, p lab.Protocol, spreads []lab.Spread, firstSeed uint64, seeds int, command string) []lab.Artifact {
+	return sweepArtifacts(s, p, spreads, firstSeed, seeds, command)
 }
 
 func (renderer) ViolationPage(r *lab.Result) ([]byte, error) {

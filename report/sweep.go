@@ -12,11 +12,11 @@ import (
 
 // sweepArtifacts returns a figure that shows how latency and the longest response gap vary between
 // seeds.
-func sweepArtifacts(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string) []lab.Artifact {
+func sweepArtifacts(s lab.Scenario, p lab.Protocol, spreads []lab.Spread, firstSeed uint64, seeds int, command string) []lab.Artifact {
 	var names []string
 	spread := plots.Spread{}
 	runs := 0
-	for _, m := range w.Spreads() {
+	for _, m := range spreads {
 		if len(m.Sorted) > 0 {
 			spread.Samples = append(spread.Samples, plots.SpreadSample{X: float64(len(names)), Sorted: m.Sorted})
 			names = append(names, m.Name)
@@ -30,7 +30,7 @@ func sweepArtifacts(w *lab.Sweep, s lab.Scenario, p lab.Protocol, command string
 	f.Caption = "Latencies and response gaps exclude operations invoked before the first leader was elected. " +
 		"For an operation without a response, the latency is the time that the client waited. " +
 		"Each percentile excludes runs in which fewer than five operations exceed it.\n" +
-		fmt.Sprintf("%d seeds: %s", w.Seeds, shell.WithoutPath(command))
-	name := fmt.Sprintf("seeds-from-%d", w.FirstSeed)
+		fmt.Sprintf("%d seeds: %s", seeds, shell.WithoutPath(command))
+	name := fmt.Sprintf("seeds-from-%d", firstSeed)
 	return []lab.Artifact{{Name: name + ".png", Write: f.Save}, {Name: name + ".svg", Write: f.Save}, {Name: name + ".pdf", Write: f.Save}}
 }

@@ -39,10 +39,12 @@ func (s slideRenderer) History(h sequence.History, violationName string) []seque
 	return s.history(h, violationName)
 }
 
-func (slideRenderer) Run(*lab.Result, lab.Window, []lab.Artifact) []lab.Artifact          { return nil }
-func (slideRenderer) Comparison([]*lab.Result) []lab.Artifact                             { return nil }
-func (slideRenderer) Sweep(*lab.Sweep, lab.Scenario, lab.Protocol, string) []lab.Artifact { return nil }
-func (slideRenderer) ViolationPage(*lab.Result) ([]byte, error)                           { return nil, nil }
+func (slideRenderer) Run(*lab.Result, lab.Window, []lab.Artifact) []lab.Artifact { return nil }
+func (slideRenderer) Comparison([]*lab.Result) []lab.Artifact                    { return nil }
+func (slideRenderer) Sweep(lab.Scenario, lab.Protocol, []lab.Spread, uint64, int, string) []lab.Artifact {
+	return nil
+}
+func (slideRenderer) ViolationPage(*lab.Result) ([]byte, error) { return nil, nil }
 
 // withoutPlots registers the slides as package report does, but none of the slow plots.
 func withoutPlots() { lab.RegisterRenderer(slideRenderer{Render, RenderHistory}) }
