@@ -181,6 +181,47 @@ func TestFirstServerOfGrownClusterExitsWhenPeerReturns(t *testing.T) {
 	}
 }
 
+// An updated --peers reveals an old backup even if the other servers are down.
+func TestRestoredFirstServerWaitsForListedPeers(t *testing.T) {
+	t.Parallel()
+	stage := func(c *cluster, advice string) {
+		members, restore := c.grow(3)
+		c.stopAll()
+		restore()
+		c.start(c.flags(1, members...))
+		c.awaitLog(1, advice)
+		select {
+		case <-c.running[1].Ready():
+			c.t.Fatal("server 1 is serving alone")
+		default:
+		}
+		c.stop(1)
+	}
+	withEachProtocol(t, "replace", func(t *testing.T, c *cluster) {
+		stage(c, "start them and replace this server")
+		c.start(c.flags(2, 1, 2, 3))
+		c.start(c.flags(3, 1, 2, 3))
+		c.awaitReady(2)
+		c.awaitReady(3)
+		c.join(4, 2, 3)
+		c.requireWhole(2, 3, 4)
+	})
+	withEachProtocol(t, "discard", func(t *testing.T, c *cluster) {
+		stage(c, "to discard their data, remove them from --peers and restart this server")
+		c.confirmed = c.confirmed[:5]
+		c.create(1)
+		c.requireWhole(1)
+	})
+}
+
+func TestSizeCountsMembers(t *testing.T) {
+	t.Parallel()
+	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
+		c.grow(2)
+		require.Equal(t, 2, c.running[1].Size(), "server 1 lists only itself in --peers")
+	})
+}
+
 // Once a peer has reported that the first server's log is too short, the server must remember it.
 func TestFirstServerRemembersDetectedLoss(t *testing.T) {
 	t.Parallel()

@@ -13,6 +13,7 @@ import (
 
 	"quorumlab/internal/server/budget"
 	"quorumlab/internal/system/resources"
+	"quorumlab/mq"
 	"quorumlab/mq/broker"
 )
 
@@ -218,8 +219,13 @@ func (s *Server) Queue() *broker.Server {
 	return s.replicas[0]
 }
 
-// Size returns the number of servers in the cluster, as specified by the flags.
-func (s *Server) Size() int { return len(s.members.all) }
+// Size returns the number of members in the cluster. If the replica cannot report them, it returns
+// the number of servers that the flags specify.
+func (s *Server) Size() int {
+	size := len(s.members.all)
+	_ = s.Queue().Inspect(func(_ *mq.Machine, status broker.Status) { size = len(status.Members) })
+	return size
+}
 
 // Stop closes the client connections and then stops the replicas. If a replica had already failed,
 // the returned error includes the cause.

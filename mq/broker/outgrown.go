@@ -21,6 +21,9 @@ import (
 //     member lacks (see missedClaim).
 //   - An incompatible peer shows that the cluster has outgrown this directory (see isOutgrownBy).
 //
+// If --peers lists a server that the directory does not know of, the sole member waits for that
+// server without a time limit; see unknownPeers.
+//
 // One peer is enough, although it may not be a majority, because the two sides are not symmetric. A
 // server with the grown cluster's data lists multiple members, so these rules never stop it.
 
@@ -45,7 +48,22 @@ func (m *member) awaitsJoinedServers(isEarly bool) bool {
 			return true
 		}
 	}
-	return isEarly
+	return isEarly || len(m.unknownPeers()) > 0
+}
+
+// unknownPeers returns the configured peers of a sole member that have neither joined it nor claimed
+// an ID, as far as its directory shows. Operators add a server to --peers after its join, so the
+// directory may be a backup that predates the join.
+func (m *member) unknownPeers() (servers []node.ID) {
+	if m.config.Folder == nil || !m.isSoleMember() {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(m.config.Peers)) {
+		if id > max(m.env.ID(), m.credentials.Join.ID) {
+			servers = append(servers, id)
+		}
+	}
+	return servers
 }
 
 // missedClaim reports whether a peer's claim proves that this sole member's directory is out of
