@@ -145,6 +145,57 @@ func partsAt(b *picture.Board, step int) (parts []picture.Part) {
 	return parts
 }
 
+// partsAtTime returns the elements that the queue view shows at a time.
+func partsAtTime(run *recording.Run, at time.Duration) []picture.Part {
+	steps := run.Steps()
+	last := len(steps) - 1
+	for steps[last].At > at {
+		last--
+	}
+	return partsAt(run.CloseUp.Picture, last)
+}
+
+// When a fault ends, each machine handles its backlog before the next machine resumes.
+func TestQueueViewShowsEveryResumedMachine(t *testing.T) {
+	pausedAt := func(run *recording.Run, at time.Duration) (names []string) {
+		for _, name := range []string{"S1", "S2", "S3", "C1", "C2"} {
+			if slices.Contains(partsAtTime(run, at), picture.Part(picture.Status{Machine: name, State: "paused"})) {
+				names = append(names, name)
+			}
+		}
+		return names
+	}
+	for _, protocol := range []string{"raft", "paxos"} {
+		for _, target := range []string{"S2", "S2+S3", "S1+S2+S3", "S1+C2"} {
+			t.Run(protocol+"/"+target, func(t *testing.T) {
+				run := recordLink(t, "queue-playground/"+protocol+"/1?v=5&set=duration=2s&faults=pause,start=1s,end=1.5s,target="+target)
+				assert.Equal(t, strings.Split(target, "+"), pausedAt(run, time.Second))
+				assert.Empty(t, pausedAt(run, 1500*time.Millisecond))
+			})
+		}
+	}
+}
+
+// Without a majority, S1 steps down, and no server can replace it.
+func TestQueueViewShowsLeaderSteppingDown(t *testing.T) {
+	leadersAt := func(run *recording.Run, at time.Duration) (names []string) {
+		for _, part := range partsAtTime(run, at) {
+			if box, ok := part.(picture.Box); ok && box.Note == "leader" {
+				names = append(names, box.ID)
+			}
+		}
+		return names
+	}
+	for _, protocol := range []string{"raft", "paxos"} {
+		t.Run(protocol, func(t *testing.T) {
+			run := recordLink(t, "queue-playground/"+protocol+"/1?v=5&set=duration=4s&faults=crash,start=1s,end=2.5s,target=S2+S3")
+			assert.Equal(t, []string{"S1"}, leadersAt(run, time.Second))
+			assert.Empty(t, leadersAt(run, 2400*time.Millisecond))
+			assert.Len(t, leadersAt(run, 4*time.Second), 1)
+		})
+	}
+}
+
 // Random sequences of the actions that the queue view offers must not cause a violation in any playground.
 func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 	testflags.OnlySlow(t)

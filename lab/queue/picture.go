@@ -203,6 +203,10 @@ func (n *narrator) Look(id node.ID, h node.Handler) {
 			} else {
 				n.board.Say(picture.Via("", "", sim.Name(id)).Says("%s is elected leader, so the queue can now accept messages.", sim.Name(id)))
 			}
+		} else if !leads && id == n.leader {
+			n.leader = 0
+			n.showServers()
+			n.board.Say(picture.Via("", "", sim.Name(id)).Says("%s steps down as leader.", sim.Name(id)))
 		}
 	}
 	if id <= workload.ClientID(0) {

@@ -31,7 +31,6 @@ type Board struct {
 	groups     map[string][]int // indexes in Parts of the currently visible parts, by group
 	machines   []node.ID
 	states     map[node.ID]string
-	faulted    bool   // the previous event was a fault, so we must check whether it paused or resumed a machine
 	noted      []Step // steps reported by the current handler call
 	done       map[string]int
 }
@@ -149,10 +148,9 @@ func (b *Board) Process(box, scope, message string) {
 
 // Observe implements sim.Observer.
 func (b *Board) Observe(e *sim.Event) {
-	if b.faulted {
-		b.faulted = false
-		b.notePauses()
-	}
+	// A pause has no event, and a resumed machine handles its backlog before the same fault resumes
+	// the next machine, so any event may be the first after a change.
+	b.notePauses()
 	b.event, b.at = e.Number, e.At
 	if text := b.invitation; text != "" && (e.At >= readyTime || e.Kind == sim.FaultBegan) {
 		b.invitation = ""
@@ -172,7 +170,6 @@ func (b *Board) Observe(e *sim.Event) {
 			b.noted = append(b.noted, s)
 		}
 	case sim.FaultBegan, sim.FaultEnded:
-		b.faulted = true
 		f := e.Note.(sim.Fault)
 		if t := sim.TraitsOf(f); t.Affects != sim.PartPower && t.Repairs != sim.PartPower {
 			verb := "begins"
