@@ -73,7 +73,7 @@
     const state = s.up ? (index <= s.committed ? "committed" : "open") : index <= s.stored ? "stored" : "unsynced", small = Math.max(size * 0.8, 10);
     pen.box(x, y, width, height, styleOf(state, colourTerm(servers, entry, index)));
     const isLearned = !entry.term && words.term && play.shows("terms");
-    if (isLearned && height > size + small + 4) {
+    if (isLearned && height > size + small + 4 && play.textWidth("learned", small) <= max) {
       pen.text(middle, y + height / 2 - size * 0.1, "learned", { fill: play.colour("muted"), size: small, align: "middle", max });
       pen.text(middle, y + height / 2 + small * 1.02, entry.text, { fill, size: small, align: "middle", max });
       return;
