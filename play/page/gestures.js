@@ -59,7 +59,7 @@
         for (const [name, value] of [["style", place], ["aria-label", label], ["aria-pressed", String(pressed)]]) if (button.getAttribute(name) !== value) button.setAttribute(name, value);
       };
       scene.servers.forEach((s, server) => spot({ kind: "server", server }, ring.servers[server], Math.max(2 * ring.radius, 44),
-        `${s.name}: ${[s.role, s.up && s.term].filter(Boolean).join(", ")}`, selected.kind === "server" && selected.server === server));
+        `${s.name}: ${[s.role, s.up && s.term, s.trouble].filter(Boolean).join(", ")}`, selected.kind === "server" && selected.server === server));
       if (ring.clients) spot({ kind: "client" }, ring.clients, Math.max(ring.size * 4, 44), "Clients", selected.kind === "client");
       const name = (/** @type {number} */ machine) => scene.servers[machine]?.name ?? scene.clients;
       const standStill = scene.still || (this.handlers.live() && this.handlers.paused?.());

@@ -163,7 +163,7 @@
   play.draws(() => {
     if (play.service.shown()) { told = ""; return; } // it has its own sentences
     const i = described(), run = state.runs[i], event = state.events[i], live = state.playing && play.isQuiet(run);
-    const key = `${play.introduced.shows} ${i} ${event} ${run.recording.link} ${state.playing} ${state.playing ? live && Math.round(state.time / 2e6) : state.time}`;
+    const key = `${play.introduced.shows} ${state.runs.length} ${i} ${event} ${run.recording.link} ${state.playing} ${state.playing ? live && Math.round(state.time / 2e6) : state.time}`;
     if (key === told || play.gliding() !== undefined || (state.playing && toldOf === run.recording.link && performance.now() - changedAt < 1200)) return;
     const line = play.find("#said"), old = line.textContent;
     told = key;

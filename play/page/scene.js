@@ -19,7 +19,7 @@
  * @property {string} term
  * @property {string} summary see node.Insight; of the disk if the server is down
  * @property {string} [accepted] the value of an acceptor in step mode, such as "A"
- * @property {string} trouble the kind of a fault that affects it
+ * @property {string} trouble "paused", or the kind of another fault that affects it
  * @property {number} timer the part of its timer that is left; 0 if it isn't set
  * @property {number[]} votes
  * @property {number} needed
@@ -85,7 +85,7 @@
     const server = {
       paused, wiped,
       ...play.fromInsight(insight), name: run.recording.servers[m], up: Boolean(v.up), kind: v.kind || 0, role: insight.role || v.role || "", term: v.term || "",
-      trouble: paused ? "pause" : mine.find((f) => v.up && f.end > time && f.kind !== "crash" && !f.pauses && !f.links.length)?.kind || "",
+      trouble: paused ? "paused" : mine.find((f) => v.up && f.end > time && f.kind !== "crash" && !f.pauses && !f.links.length)?.kind || "",
       timer: insight.deadline ? play.geometry.clamp((insight.deadline - time) / insight.timeout, 0.001, 1) : 0,
       first: v.first || 0, last: v.last || 0, committed: v.committed || 0, stored: 0, entry: (/** @type {number} */ i) => run.entry(m, i, event),
     };

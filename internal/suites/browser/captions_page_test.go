@@ -65,6 +65,25 @@ func TestCompareCarriesFaults(t *testing.T) {
 	}
 }
 
+// Starting or ending a comparison leaves the cursor where it is, but must still update the caption.
+func TestComparisonCaptionNamesProtocol(t *testing.T) {
+	const caption = "S1 is the leader in term 1, but it is paused."
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=5&faults=pause,start=400ms,target=S1&at=450ms")
+	await(t, ctx, fmt.Sprintf(`%s === %q`, said, caption))
+	do(t, ctx, chromedp.Evaluate(`play.showTools(true)`, nil), click("#compare summary"), click("#compare .menu button:first-child"))
+	await(t, ctx, fmt.Sprintf(`play.state.runs.length === 2 && %s === %q`, said, "Raft: "+caption))
+	do(t, ctx, click("#undo"))
+	await(t, ctx, fmt.Sprintf(`play.state.runs.length === 1 && %s === %q`, said, caption))
+}
+
+func TestPausedServerIsLabelled(t *testing.T) {
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=5&faults=pause,start=400ms,target=S1&at=450ms")
+	await(t, ctx, `document.querySelector(".spot.server").ariaLabel === "S1: leader, term 1, paused"`)
+	if svg := ask[string](t, ctx, `play.picture().text`); !strings.Contains(svg, ">leader, paused<") {
+		t.Errorf(`want the label "leader, paused" in %s`, svg)
+	}
+}
+
 // A value that a Paxos server has learned has no ballot, and has the colour of the other servers' copies.
 func TestLearnedSlotLooksLikeAgreement(t *testing.T) {
 	ctx, _ := openSteps(t, "gap/47")
