@@ -6,7 +6,7 @@
 //	1  testing     test helpers
 //	2  wal         the protocols' write-ahead log
 //	2  consensus   small components that the protocols share, such as large snapshots
-//	3  simulation  code shared by sim, trace and explore
+//	3  simulation  fake machines, random streams, fault fields, the recorded events of runs
 //	4  queue       Kafka's state machine, consumer channels, the simulated MQTT broker
 //	4  server      the real queue server: setup, virtual hosts, HTTP interface
 //	5  checkers    the rules in the Raft and Paxos papers, weaker guarantees, history files

@@ -111,7 +111,7 @@ func (o operands) recovery(of sim.Part) sim.Fault {
 }
 
 // request is the JSON form of an action, as sent by the page. Machines are identified by index; see
-// [Recording].
+// [recording.Recording].
 type request struct {
 	Kind   string `json:"kind"`
 	Server int    `json:"server"`
