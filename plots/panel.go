@@ -213,7 +213,7 @@ func (p panel) blocks(left, width vg.Length) (parts []block, unlabelled int) {
 	if lanes > 0 {
 		parts = append(parts, lanesBlock(bars, lanes))
 	}
-	if p.source != nil {
+	if p.source != nil && p.height > 0 { // Slides measures the rest of the figure with empty panels
 		gap := height - data.Max.Y // above the data area, for the top tick label
 		if len(parts) == 0 {
 			gap += panelGap

@@ -54,6 +54,13 @@ func (f *Figure) Slides() []*Figure {
 	}
 	height := max((slideHeight-slide.height())/vg.Length(rows), minPanelHeight)
 	for i := range slide.panels {
+		slide.panels[i].height = height
+	}
+	// Arrows near the top of a panel need additional space, which depends on the panel's height.
+	if excess := slide.height() - slideHeight; excess > point/100 {
+		height = max(height-excess/vg.Length(rows), minPanelHeight)
+	}
+	for i := range slide.panels {
 		p := &slide.panels[i]
 		p.height = height
 		if label := &p.plot.Y.Label; p.fit != nil {
