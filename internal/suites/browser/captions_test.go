@@ -258,7 +258,7 @@ func TestCaptionsOfFaults(t *testing.T) {
 }
 
 const runCaptions = `async ({link, events, probes}) => {
-	const run = new recording.Run(await play.call("run", {link}));
+	const run = new play.Run(await play.call("run", {link}));
 	for (let n = 1; n <= events + run.chunk; n += run.chunk) await run.load(n);
 	const caption = (event, time, playing) => {
 		const {text, bad} = play.captionOf(run, event, time, playing);

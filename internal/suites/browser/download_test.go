@@ -73,7 +73,7 @@ func pixelsOf(picture image.Image, colour string) (count int) {
 }
 
 func TestStudyImageOmitsNotesAboutOtherFigures(t *testing.T) {
-	ctx := read(t, player(t)+"/study.html#scenario=leader-crash&vary=servers=3,5&measure=gap&seeds=2&why=off&timeline=on")
+	ctx := read(t, player(t)+"/study.html#scenario=leader-crash&vary=servers=3,5&measure=gap&seeds=3&why=off&timeline=on")
 	until(t, ctx, studyEnded)
 	for figure, want := range map[string]bool{"#study-results": false, "#study-timeline-figure": true} {
 		text := charactersIn(t, downloadBy(t, ctx, click(figure+` > p > [data-save="svg"]`)).Content)

@@ -26,7 +26,7 @@ const (
 func TestPlotsPageDefaultsToElectionStudy(t *testing.T) {
 	ctx := read(t, player(t)+"/study.html")
 	until(t, ctx, `document.querySelector("#study-title").textContent === "Why does a Raft election sometimes take twice as long?"`)
-	const want = "quorumlab compare leader-crash --vary 'latency=1ms,10ms,20ms' --set servers=3 --measure gap --why --seeds 100"
+	const want = "go run quorumlab/cmd/quorumlab compare leader-crash --vary 'latency=1ms,10ms,20ms' --set servers=3 --measure gap --why --seeds 100"
 	if got := ask[string](t, ctx, `document.querySelector("#study-command").textContent`); got != want {
 		t.Errorf("unexpected default command %q", got)
 	}
