@@ -165,7 +165,7 @@
   async function save(view, format) {
     const { panels, title, sentence, notes, method, fileName, views } = /** @type {StudyResults} */ (figures);
     const aboutViews = (views ?? []).flatMap((other) => other.specific ?? []);
-    const isGeneral = (/** @type {string} */ text) => !aboutViews.includes(text);
+    const isGeneral = (/** @type {string} */ text) => !aboutViews.some((sentence) => text.startsWith(sentence));
     const warnings = (notes ?? []).filter((note) => isGeneral(note) && !view?.caption.includes(note));
     const image = view
       ? play.studyImage(view.panels, viewOf, { title, subtitle: `The ${nameOf(view)}`, warnings, method: view.caption })
