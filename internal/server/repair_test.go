@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/mq"
+	"quorumlab/mq/broker"
 	"quorumlab/node"
 )
 
@@ -261,6 +263,8 @@ func TestTwoServersOfGrownClusterLoseData(t *testing.T) {
 	withEachProtocol(t, "", func(t *testing.T, c *cluster) {
 		members, _ := c.grow(3)
 		c.requireWhole(members...)
+		// Servers 1 and 2 can commit the queue's deletion alone, but the rebuild keeps only server 3's data.
+		c.awaitState(3, "has not deleted the queue", func(m *mq.Machine, _ broker.Status) bool { return len(m.List().Queues) == 0 })
 		c.stopAll()
 		for _, id := range []node.ID{2, 1} {
 			losses()["no subdirectory"](c, id, nil)
