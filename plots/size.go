@@ -173,7 +173,8 @@ func (s fitter) smallest(sizeAt func(n float64) size, from, limit float64) []siz
 		_, ok := s.fit(page, []float64{minScale})
 		return ok
 	}
-	low, high := math.Floor(from), math.Floor(from)
+	var low float64
+	high := math.Floor(from)
 	limit = math.Floor(min(limit, maxSide))
 	for {
 		if high >= limit {
