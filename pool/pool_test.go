@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/testing/testport"
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -223,7 +224,9 @@ func startNATS(t *testing.T, port int) *server.Server {
 // A sweep on a user's NATS server leaves no state behind, and survives a restart of that server.
 func TestExternalNATSServer(t *testing.T) {
 	const seeds = 5 * rangeSize
-	nats := startNATS(t, server.RANDOM_PORT)
+	// Another connection could take an ephemeral port while the server is down.
+	port := int(netip.MustParseAddrPort(testport.Address(t)).Port())
+	nats := startNATS(t, port)
 	start := func(ctx context.Context) (*coordinator, chan error) {
 		c := newCoordinator(t, duels(1, seeds))
 		c.nats, c.workers = nats.ClientURL(), 1
@@ -237,7 +240,6 @@ func TestExternalNATSServer(t *testing.T) {
 	require.ErrorIs(t, <-ended, errStopped)
 
 	c, ended := start(t.Context())
-	port := nats.Addr().(*net.TCPAddr).Port
 	nats.Shutdown()
 	nats.WaitForShutdown()
 	startNATS(t, port)
