@@ -164,7 +164,7 @@ func TestSweepKeepsConcurrentChange(t *testing.T) {
 	}
 }
 
-// A server's estimate of the queue's time runs ahead while the queue's clock stands still.
+// A server's estimate of the queue's time runs ahead while the queue's clock is stopped.
 func TestSweepUsesReportedTime(t *testing.T) {
 	simulate(t, func(c *cluster) {
 		c.a.publish(expiring("t", 30))
