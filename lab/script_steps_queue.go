@@ -107,7 +107,7 @@ func (s *Script) describeCommand(command mq.Command) string {
 		return fmt.Sprintf("set value %q to %s", c.Name, describeBody(c.Value))
 	case mq.ReplaceValue:
 		set := mq.SetValue{Name: c.Name, Value: c.Value}
-		return fmt.Sprintf("%s if its head is %q", s.describeCommand(set), c.Head)
+		return fmt.Sprintf("%s if the hash of its head starts with %x", s.describeCommand(set), c.HeadSum[:4])
 	case mq.FindValues:
 		return "find the values " + describeSearch(c)
 	case mq.FindHeads:

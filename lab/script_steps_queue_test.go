@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -87,7 +88,7 @@ func TestStepsDescribeEveryQueueCommand(t *testing.T) {
 	send(mq.FindValues{Filter: "#", After: "a"}, `find the values after "a" that match "#" → "v" is "h\x00b"`)
 	send(mq.FindHeads{FindValues: mq.FindValues{Filter: "#"}, Bytes: 100}, `find the heads of the values that match "#" → "v" is "h\x00"`)
 	send(mq.PublishValue{Queue: "q", Name: "v", Head: []byte("h\x00")}, `publish the body of value "v" to q → ok`)
-	send(mq.ReplaceValue{Name: "v", Head: []byte("h\x00"), Value: []byte("w")}, `set value "v" to "w" if its head is "h\x00" → ok`)
+	send(mq.ReplaceValue{Name: "v", HeadSum: sha256.Sum256([]byte("h\x00")), Value: []byte("w")}, `set value "v" to "w" if the hash of its head starts with 9617c7ca → ok`)
 	send(mq.SetValue{Name: "v"}, `delete value "v" → ok`)
 	send(mq.Purge{Queue: "q"}, `purge q → 1 message removed`)
 

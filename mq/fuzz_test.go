@@ -1,6 +1,7 @@
 package mq_test
 
 import (
+	"crypto/sha256"
 	"reflect"
 	"slices"
 	"testing"
@@ -62,7 +63,7 @@ var oneOfEach = []mq.Command{
 	mq.FindHeads{FindValues: mq.FindValues{Filter: "#"}, Bytes: 9},
 	mq.PublishValue{Queue: "dead", Name: "r", Head: []byte("v"), Properties: []byte{0, 0}, TTL: time.Hour},
 	mq.ReceiveWithin{Receive: mq.Receive{Queue: "dead", Consumer: 1, Max: 2, Remove: true}, Bytes: 80},
-	mq.ReplaceValue{Name: "r", Head: []byte("v"), Value: []byte("w")},
+	mq.ReplaceValue{Name: "r", HeadSum: sha256.Sum256([]byte("v")), Value: []byte("w")},
 	mq.Publish{Key: "dead", Messages: bodies(2), SkipFull: true},
 	mq.Fenced{Gateway: 1, Batch: batch(mq.SetValue{Name: "a"})},
 }

@@ -1,6 +1,7 @@
 package mq_test
 
 import (
+	"crypto/sha256"
 	"slices"
 	"testing"
 	"time"
@@ -148,7 +149,7 @@ func (d *commandGenerator) gatewayCommand() mq.Command {
 	case 0:
 		return mq.SetValue{Name: name(), Value: d.properties()}
 	case 2: // all non-empty values have the first of these heads
-		return mq.ReplaceValue{Name: name(), Head: pick(d, "head", []byte{0xa0, 0}, []byte{0xa0}, nil), Value: d.properties()}
+		return mq.ReplaceValue{Name: name(), HeadSum: sha256.Sum256(pick(d, "head", []byte{0xa0, 0}, []byte{0xa0}, nil)), Value: d.properties()}
 	case 1:
 		return mq.FindValues{Filter: d.pattern(), After: pick(d, "after", "", "", "a/b")}
 	}

@@ -2,6 +2,7 @@ package mq_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -30,7 +31,7 @@ func TestReplaceValue(t *testing.T) {
 		return values
 	}
 	replace := func(head, value string) {
-		s.must(t, mq.ReplaceValue{Name: "v", Head: []byte(head), Value: []byte(value)})
+		s.must(t, mq.ReplaceValue{Name: "v", HeadSum: sha256.Sum256([]byte(head)), Value: []byte(value)})
 	}
 	replace("", "created")
 	require.Empty(t, value())
@@ -53,7 +54,7 @@ func TestReplacedValueIsNotShared(t *testing.T) {
 	s := newQueue(t, mq.QueueOptions{})
 	s.must(t, mq.SetValue{Name: "v", Value: make([]byte, 2<<10)}, mq.PublishValue{Queue: "q", Name: "v", Head: []byte{0}})
 	require.Equal(t, 1, s.SharedValues())
-	s.must(t, mq.ReplaceValue{Name: "v", Head: []byte{0}})
+	s.must(t, mq.ReplaceValue{Name: "v", HeadSum: sha256.Sum256([]byte{0})})
 	require.Zero(t, s.SharedValues())
 }
 

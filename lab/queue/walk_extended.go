@@ -2,6 +2,7 @@ package queue
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"slices"
 	"time"
 
@@ -83,7 +84,7 @@ func (w *extendedWalk) ofBoundedMemory() mq.Command {
 		mq.FindHeads{FindValues: mq.FindValues{Filter: w.one("v/#", "v/+")}, Bytes: maxBytes},
 		mq.PublishValue{Queue: queue, Name: name, Head: head, Properties: w.properties()},
 		mq.ReceiveWithin{Receive: mq.Receive{Queue: queue, Consumer: w.consumer(), Max: 2}, Bytes: maxBytes},
-		mq.ReplaceValue{Name: name, Head: head, Value: draws.Pick(w.rand, nil, slices.Concat([]byte("old\x00"), w.messages()[0]))},
+		mq.ReplaceValue{Name: name, HeadSum: sha256.Sum256(head), Value: draws.Pick(w.rand, nil, slices.Concat([]byte("old\x00"), w.messages()[0]))},
 		w.skippingFull(),
 	)
 }

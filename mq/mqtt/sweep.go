@@ -2,6 +2,7 @@ package mqtt
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"slices"
 	"sync"
@@ -153,7 +154,7 @@ func (g *gateway) sweepValue(head mq.NamedValue) (replace mq.ReplaceValue, ok bo
 	if json.Unmarshal(text, &r) != nil {
 		return replace, false
 	}
-	replace = mq.ReplaceValue{Name: head.Name, Head: head.Value}
+	replace = mq.ReplaceValue{Name: head.Name, HeadSum: sha256.Sum256(head.Value)}
 	if g.hasPassed(r.Expires) {
 		return replace, true
 	}
@@ -162,7 +163,5 @@ func (g *gateway) sweepValue(head mq.NamedValue) (replace mq.ReplaceValue, ok bo
 		return replace, false
 	}
 	replace.Value = slices.Concat(encode(retained{Properties: r.Properties, Expires: r.Expires}), []byte{0}, r.Payload)
-	// The command contains both versions, so the longest values of release 0.2 do not fit in a log
-	// entry. Proposing one would fail the other commands in its batch too.
-	return replace, len(replace.Head)+len(replace.Value) <= mq.MaxMessageBytes
+	return replace, true
 }

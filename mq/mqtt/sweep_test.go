@@ -230,15 +230,16 @@ func TestOldRetainedMessageIsNotDeliveredAfterDeletion(t *testing.T) {
 	})
 }
 
-func TestConversionMustFitInLogEntry(t *testing.T) {
+// Release 0.2 stored values of up to mq.MaxMessageBytes, so a command cannot contain both versions.
+func TestLongestOldValueIsConverted(t *testing.T) {
 	testflags.OnlySlow(t)
 	simulate(t, func(c *cluster) {
-		c.storeOld("long", strings.Repeat("x", 8<<20), time.Time{})
-		c.storeOld("short", "x", time.Time{})
+		payload := strings.Repeat("x", mq.MaxMessageBytes/4*3-100) // base64 adds a third
+		c.storeOld("long", payload, time.Time{})
 		s := c.start()
 		s.set(func() { require.Less(t, s.bytes, mq.MaxMessageBytes) })
-		require.Contains(t, c.retainedValue("short"), "\x00")
-		require.Len(t, s.subscriber(hello{}, "long", 0).arrived()[0].payload, 8<<20)
+		require.True(t, strings.HasSuffix(c.retainedValue("long"), "\x00"+payload), "the value was not converted")
+		require.Len(t, s.subscriber(hello{}, "long", 0).arrived()[0].payload, len(payload))
 	})
 }
 

@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"crypto/sha256"
 	"maps"
 	"slices"
 	"strings"
@@ -80,7 +81,7 @@ func (m *Machine) replaceValue(c mq.ReplaceValue) any {
 		return mq.ErrBadName
 	case len(c.Value) > mq.MaxMessageBytes:
 		return mq.ErrTooLarge
-	case !exists || headOf(value) != string(c.Head):
+	case !exists || sha256.Sum256([]byte(headOf(value))) != c.HeadSum:
 		return nil
 	}
 	return m.setValue(mq.SetValue{Name: c.Name, Value: c.Value})
