@@ -39,12 +39,16 @@ func TestReplayFileDeterminesGoroutineSwitches(t *testing.T) {
 	assert.Contains(t, out, `switches: by: invalid value "luck"`)
 }
 
-// TestReleasedSwitches replays files from release 0.4 that fail only with their recorded switches.
+// TestReleasedSwitches replays files of releases 0.4 and 0.15 that fail only with their recorded switches.
 // The counts depend on goroutine order, and therefore on a random stream that the simulator also
 // consumes whenever it creates a map. The report must say so if a count differs from the recorded one.
 func TestReleasedSwitches(t *testing.T) {
-	for name, count := range map[string]string{"faults-program-3-replay.json": "1665", "faults-program-4-replay.json": "1913"} {
-		path, err := filepath.Abs("../internal/released/testdata/0.4/programs/" + name)
+	for file, count := range map[string]string{
+		"0.4/programs/faults-program-3-replay.json":  "1665",
+		"0.4/programs/faults-program-4-replay.json":  "1913",
+		"0.15/programs/faults-program-3-replay.json": "1665",
+	} {
+		path, err := filepath.Abs("../internal/released/testdata/" + file)
 		require.NoError(t, err)
 		dir := t.TempDir()
 		out := failing(t, "TestTwoLocksWithoutSwitches", "-schedule", path, "-test.artifacts", "-test.outputdir", dir)
@@ -53,7 +57,7 @@ func TestReleasedSwitches(t *testing.T) {
 		assert.Equal(t, hasChanged, strings.Contains(out, "The replay ran with the same kind of failure, but a different message"), out)
 		page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
 		require.NoError(t, err, out)
-		written := regexp.MustCompile(`\./[^"]*` + name).FindStringSubmatch(string(page)) // the directory depends on Go's release
+		written := regexp.MustCompile(`\./[^"]*` + filepath.Base(file)).FindStringSubmatch(string(page)) // the directory depends on Go's release
 		require.Len(t, written, 1, out)
 		assert.Equal(t, readSwitchedRun(t, path), readSwitchedRun(t, filepath.Join(dir, "_artifacts", written[0])))
 	}

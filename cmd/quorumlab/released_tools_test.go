@@ -3,7 +3,6 @@ package main
 import (
 	"encoding/json"
 	"os"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -80,16 +79,18 @@ func normalise(table map[string]any) map[string]any {
 // TestReleasedDrill reads a drill's result and history, and repeats the drill from its saved
 // description and schedule.
 func TestReleasedDrill(t *testing.T) {
-	dir := filepath.Join(release03, "drill")
+	t.Run("0.3", func(t *testing.T) { checkReleasedDrill(t, release03+"/drill") })
+	t.Run("0.15", func(t *testing.T) { checkReleasedDrill(t, release015+"/drill") })
+}
+
+func checkReleasedDrill(t *testing.T, dir string) {
 	var result drill.Result
 	readJSON(t, dir+"/result.json", &result)
 	requireKept(t, dir+"/result.json", result)
 
-	for _, dir := range releasedFiles(t, "drill", release03, release015) {
-		var checked check.Result
-		callJSON(t, exitOK, &checked, "check", "--model", "total-queue", dir+"/history.jsonl.gz")
-		requireKept(t, dir+"/check.json", checked)
-	}
+	var checked check.Result
+	callJSON(t, exitOK, &checked, "check", "--model", "total-queue", dir+"/history.jsonl.gz")
+	requireKept(t, dir+"/check.json", checked)
 
 	testflags.OnlySlow(t) // starts real processes
 	var again drill.Result
