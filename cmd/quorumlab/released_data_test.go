@@ -55,6 +55,10 @@ func TestReleasedDataDirectories(t *testing.T) {
 			t.Parallel()
 			checkDataDirWithIDs(t, release015, protocol, 3)
 		})
+		t.Run("0.16/"+protocol, func(t *testing.T) {
+			t.Parallel()
+			checkDataDirWithIDs(t, release016, protocol, 4)
+		})
 		t.Run("0.3/"+protocol+" an hour later", func(t *testing.T) {
 			t.Parallel()
 			p := serveDataDir(t, unpackDataDir(t, release03, protocol, time.Hour), protocol)

@@ -16,6 +16,7 @@ import (
 
 	"quorumlab/internal/draw/recording"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/text/links"
 	"quorumlab/lab"
 )
 
@@ -102,8 +103,8 @@ func TestReleasedLinks(t *testing.T) {
 	}
 }
 
-// checkLink runs a link. The faults and configuration that the scenario generates may have changed,
-// but those that the link lists must be part of the run.
+// checkLink runs a link. If the link has an older version, the faults and configuration that the
+// scenario generates may have changed, but those that the link lists must be part of the run.
 func checkLink(t *testing.T, saved releasedRun) {
 	link, err := recording.ParseLink(saved.Link)
 	require.NoError(t, err)
@@ -113,10 +114,15 @@ func checkLink(t *testing.T, saved releasedRun) {
 	}
 	code, out, note := call("run", saved.Link, "--json")
 	require.Contains(t, []int{exitOK, exitViolation, exitUnknown}, code, note)
-	assert.Contains(t, note, "its run may have changed")
 	assert.Contains(t, note, translatedLinks[saved.Link])
 
 	want, got := jsonObject(t, saved.Replay), jsonObject(t, json.RawMessage(out))
+	if link.Version == links.Version {
+		assert.Empty(t, note)
+		assert.Equal(t, want["fingerprint"], got["fingerprint"], "a changed run needs a new link version")
+	} else {
+		assert.Contains(t, note, "its run may have changed")
+	}
 	for _, field := range []string{"scenario", "protocol", "seed"} {
 		assert.Equal(t, want[field], got[field], field)
 	}
@@ -135,7 +141,7 @@ var translatedLinks = map[string]string{
 }
 
 func builtInRunFiles(t *testing.T) []string {
-	return releasedFiles(t, "runs.jsonl", release05, release06, release07, release08, release09, release010, release015)
+	return releasedFiles(t, "runs.jsonl", release05, release06, release07, release08, release09, release010, release015, release016)
 }
 
 // forReleasedRuns starts a subtest for each line of the files.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab"
 	"quorumlab/internal/study"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
@@ -160,6 +161,23 @@ func TestReleasedStudyShardsMerge(t *testing.T) {
 	checkReleasedStudy(t, release06, "study")
 	checkReleasedStudy(t, release015, "study")
 	checkReleasedStudy(t, release015, "retired") // fixes one setting that no longer exists, and varies another
+	checkReleasedStudy(t, release016, "traffic") // varies snapshot-keep, and has the divisors of the traffic metrics
+}
+
+// The file contains 2 of 200 seeds, and only its defaultSeeds field records that total.
+func TestReleasedStudyKeepsDefaultSeeds(t *testing.T) {
+	out := mustCall(t, exitUnknown, "merge "+release016+"/default-seeds-1.jsonl")
+	assert.Contains(t, out, "Shard 2/100 is missing 2 of its runs")
+	assert.Contains(t, out, "79 more shards are missing") // follows the first 20
+}
+
+// A Go test wrote this file with -results. Its empty Schedule disabled the automatic faults.
+func TestReleasedResultsWithoutAutomaticFaults(t *testing.T) {
+	path := release016 + "/handler-results.jsonl"
+	var got any
+	callJSON(t, exitOK, &got, "merge", path)
+	requireFields(t, jsonLines(t, release016+"/handler-merged.json")[0], got, path)
+	assert.Contains(t, mustCall(t, exitOK, "merge "+path), "automatic faults were off")
 }
 
 // Only the build that wrote the other shards can run a missing shard, so its command must keep the
@@ -172,7 +190,8 @@ func TestReleasedStudyWithRetiredSettingsNamesMissingShard(t *testing.T) {
 func checkReleasedStudy(t *testing.T, dir, job string) {
 	code, out, note := call(strings.Fields("merge --json --out " + t.TempDir() + " " + releasedShards(dir, job))...)
 	require.Equal(t, exitOK, code, note)
-	assert.Contains(t, note, "different build")
+	isSameBuild := strings.Contains(textOf(t, dir+"/"+job+"-1.jsonl"), quorumlab.ID()) // until the source next changes
+	assert.Equal(t, !isSameBuild, strings.Contains(note, "different build"), note)
 	var got struct{ Study struct{ Points any } }
 	require.NoError(t, json.Unmarshal([]byte(out), &got))
 	requireFields(t, jsonLines(t, dir+"/"+job+"-points.jsonl"), got.Study.Points, dir+"/"+job)

@@ -39,6 +39,8 @@ const (
 	release011 = released + "/0.11"
 	// release015 contains files written by release 0.15.
 	release015 = released + "/0.15"
+	// release016 contains files written by release 0.16.
+	release016 = released + "/0.16"
 )
 
 // releasedFiles returns the files in dirs that match pattern. Each directory must have a match.

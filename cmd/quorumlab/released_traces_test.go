@@ -1,6 +1,8 @@
 package main
 
 import (
+	"encoding/json"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/text/links"
 	"quorumlab/play"
 	"quorumlab/trace"
 )
@@ -49,4 +52,45 @@ func TestReleasedTraces(t *testing.T) {
 	}
 	assert.Positive(t, changed, "the samples must include a trace whose results have changed")
 	assert.Positive(t, skipped, "the samples must include a command that is no longer possible")
+}
+
+// TestReleasedStepLinks opens step mode links as the player does. A link keeps its commands and its
+// step, and either produces the saved trace or has a note that it may not.
+func TestReleasedStepLinks(t *testing.T) {
+	for _, line := range linesOf(t, release016+"/step-links.jsonl") {
+		var saved struct {
+			Link, Protocol, Trace string
+			At                    int
+		}
+		require.NoError(t, json.Unmarshal([]byte(line), &saved))
+		t.Run(saved.Protocol, func(t *testing.T) {
+			fragment, err := urlFragment([]string{"https://example.org/play/#" + saved.Link}, "")
+			require.NoError(t, err)
+			assert.Equal(t, "#"+saved.Link, fragment)
+
+			output, err := new(play.Engine).Call("step.link", []byte(line))
+			require.NoError(t, err)
+			var got struct {
+				Protocol, Trace, Note string
+				At                    int
+				Commands              []play.Command
+			}
+			require.NoError(t, json.Unmarshal(output, &got))
+			assert.Equal(t, saved.Protocol, got.Protocol)
+			assert.Equal(t, saved.At, got.At)
+			script, err := trace.Parse(saved.Trace)
+			require.NoError(t, err)
+			require.Len(t, got.Commands, len(script.Steps))
+			for i, step := range script.Steps {
+				assert.Equal(t, step.Text(), got.Commands[i].Do)
+			}
+
+			if strings.HasSuffix(saved.Link, fmt.Sprint("?v=", links.Version)) {
+				assert.Empty(t, got.Note)
+				assert.Equal(t, saved.Trace, got.Trace, "a changed trace needs a new link version")
+			} else {
+				assert.Contains(t, got.Note, "its run may have changed")
+			}
+		})
+	}
 }

@@ -22,8 +22,9 @@ import (
 
 var releasedProgram = flag.String("released", "", "use this released `PROGRAM` to write data directories to internal/released/testdata/new")
 
-// TestWriteDataFolders is run when making a release. With each data directory, it saves the
-// exported definitions, the topic IDs, and the time at which the servers stopped.
+// TestWriteDataFolders is run when making a release. For each protocol, it saves a data
+// directory with its exported definitions, its topic IDs, and the time at which the servers stopped.
+// It also saves the cluster of released_joined_test.go.
 func TestWriteDataFolders(t *testing.T) {
 	if *releasedProgram == "" {
 		t.Skip("needs -released")
@@ -41,6 +42,7 @@ func TestWriteDataFolders(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "definitions.json"), []byte(definitions), 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "stopped"), fmt.Appendln(nil, time.Now().UnixNano()), 0o600))
 		pack(t, dir, filepath.Join(released, "new", protocol+"-data.tar.gz"))
+		pack(t, writeJoinedCluster(t, *releasedProgram, protocol), filepath.Join(released, "new", protocol+"-joined.tar.gz"))
 	}
 }
 

@@ -18,9 +18,9 @@ import (
 	"quorumlab/node"
 )
 
-// TestReleasedFrames checks that each of this package's messages, as encoded by release 0.2, is
-// decoded correctly. Each line of the file contains the type, the encoded frame and the
-// expected value.
+// TestReleasedFrames checks that each of this package's messages, as encoded by the releases that
+// added or extended it, is decoded correctly. Each line of the file contains the type, the encoded
+// frame and the expected value.
 func TestReleasedFrames(t *testing.T) {
 	listener, err := host.Listen("")
 	require.NoError(t, err)
@@ -51,5 +51,18 @@ func TestReleasedFrames(t *testing.T) {
 		case <-time.After(time.Minute):
 			require.Fail(t, "the message was not received", fields[0])
 		}
+	}
+}
+
+// TestReleasedGreetings checks that no field is lost from the greetings of a member and of an
+// administrator that claims an ID.
+func TestReleasedGreetings(t *testing.T) {
+	text, err := os.ReadFile("../../internal/released/testdata/0.16/greetings.jsonl")
+	require.NoError(t, err)
+	require.NotEmpty(t, text)
+	for line := range strings.Lines(string(text)) {
+		var g greeting
+		require.NoError(t, json.Unmarshal([]byte(line), &g))
+		assert.JSONEq(t, line, g.String())
 	}
 }
