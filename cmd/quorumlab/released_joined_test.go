@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"os"
@@ -50,9 +51,9 @@ var (
 		"mqtt-retained/from-0.14": currentHead + "old",
 		"mqtt-retained/renewed":   currentHead + "new",
 	}
-	sweepDeletion   = mq.ReplaceValue{Name: "mqtt-retained/expired", Head: []byte(expiredHead)}
-	sweepConversion = mq.ReplaceValue{Name: "mqtt-retained/from-0.14", Head: []byte(oldFormatHead), Value: []byte(currentHead + "old")}
-	lateDeletion    = mq.ReplaceValue{Name: "mqtt-retained/renewed", Head: []byte(expiredHead)}
+	sweepDeletion   = mq.ReplaceValue{Name: "mqtt-retained/expired", HeadSum: sha256.Sum256([]byte(expiredHead))}
+	sweepConversion = mq.ReplaceValue{Name: "mqtt-retained/from-0.14", HeadSum: sha256.Sum256([]byte(oldFormatHead)), Value: []byte(currentHead + "old")}
+	lateDeletion    = mq.ReplaceValue{Name: "mqtt-retained/renewed", HeadSum: sha256.Sum256([]byte(expiredHead))}
 )
 
 // writeJoinedCluster returns a directory that contains a data directory for each of joinedMembers,
