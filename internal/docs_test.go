@@ -98,18 +98,22 @@ func TestGoTestCommands(t *testing.T) {
 	}
 }
 
-// hasTest reports whether one of the files has a matching test.
+var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Example|Fuzz)\w*)\(`)
+
+// hasTest reports whether one of the files has a test that the -run pattern selects.
 func hasTest(t *testing.T, sources []string, run string) bool {
 	first, _, _ := strings.Cut(run, "/")
-	first = strings.Trim(first, "^$")
-	if first == "" {
+	if first == "^$" { // deliberately selects no test
 		return true
 	}
-	test := regexp.MustCompile(`func \w*(` + first + `)`) // -run also matches parts of names
+	pattern, err := regexp.Compile(first)
+	require.NoError(t, err)
 	return slices.ContainsFunc(sources, func(file string) bool {
 		content, err := os.ReadFile(file)
 		require.NoError(t, err)
-		return test.Match(content)
+		return slices.ContainsFunc(testFunction.FindAllSubmatch(content, -1), func(match [][]byte) bool {
+			return pattern.Match(match[1])
+		})
 	})
 }
 

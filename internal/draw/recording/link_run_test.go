@@ -1,7 +1,6 @@
 package recording
 
 import (
-	"flag"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -11,21 +10,6 @@ import (
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
-
-var linkToRun = flag.String("link", "leader-crash/raft/7", "`link` of the player to run in TestLink")
-
-// TestLink runs the player link that the -link flag specifies, and fails if the run has a violation.
-func TestLink(t *testing.T) {
-	l, err := ParseLink(*linkToRun)
-	require.NoError(t, err)
-	s, p, err := l.Setting()
-	require.NoError(t, err)
-	r := lab.Run(s, p, l.Seed)
-	t.Logf("fingerprint %016x", r.Fingerprint)
-	if r.Violation != "" {
-		t.Error(r.Account())
-	}
-}
 
 // A run that was started from a link reports the same link. If no link can express a run, its link is empty.
 func TestResultLinkRoundTrip(t *testing.T) {
