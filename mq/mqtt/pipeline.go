@@ -86,7 +86,7 @@ func (p *pipeline) do(operations ...operation) {
 		return
 	}
 	fenced := mq.Fenced{Gateway: p.gateway.ID}
-	// keep only the response checks in the closure, because the commands may be large
+	// the batch contains an encoded copy of each command, so the closure keeps only their checks
 	checks := make([]func([]byte) error, len(operations))
 	for i, o := range operations {
 		fenced.Batch.Add(o.command)

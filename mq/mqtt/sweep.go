@@ -1,9 +1,7 @@
 package mqtt
 
 import (
-	"bytes"
 	"crypto/sha256"
-	"encoding/json"
 	"slices"
 	"sync"
 	"time"
@@ -78,11 +76,11 @@ func (s *sweepSchedule) takeDue(hasPassed func(time.Time) bool) bool {
 	return true
 }
 
-// storeRetained returns an operation that applies set and schedules the message's deletion. It waits
+// storeRetained returns an operation that applies store and schedules the message's deletion. It waits
 // for the response, because a sweep that started earlier would clear the schedule without finding
 // the message.
-func (g *gateway) storeRetained(set mq.SetValue, expires time.Time) operation {
-	return operation{set, func(response []byte) error {
+func (g *gateway) storeRetained(store mq.Command, expires time.Time) operation {
+	return operation{store, func(response []byte) error {
 		g.sweeps.addExpiry(expires)
 		return responseError(response)
 	}}
@@ -149,19 +147,22 @@ func (g *gateway) sweep() error {
 // sweepValue returns the command that deletes or converts the value with the given head, or false if
 // the value needs no change. If the value expires later, sweepValue schedules another sweep.
 func (g *gateway) sweepValue(head mq.NamedValue) (replace mq.ReplaceValue, ok bool) {
-	text, hasBody := bytes.CutSuffix(head.Value, []byte{0})
-	var r retained
-	if json.Unmarshal(text, &r) != nil {
+	r, ok := decodeRetained(head.Value)
+	if !ok {
 		return replace, false
 	}
-	replace = mq.ReplaceValue{Name: head.Name, HeadSum: sha256.Sum256(head.Value)}
 	if g.hasPassed(r.Expires) {
-		return replace, true
+		return mq.ReplaceValue{Name: head.Name, HeadSum: sha256.Sum256(head.Value)}, true
 	}
 	g.sweeps.addExpiry(r.Expires)
-	if hasBody || len(r.Payload) == 0 {
+	if len(r.Payload) == 0 {
 		return replace, false
 	}
-	replace.Value = slices.Concat(encode(retained{Properties: r.Properties, Expires: r.Expires}), []byte{0}, r.Payload)
-	return replace, true
+	return conversion(head, r), true
+}
+
+// conversion returns the command that moves the payload of an old value out of its JSON, which r
+// contains in decoded form.
+func conversion(old mq.NamedValue, r retained) mq.ReplaceValue {
+	return mq.ReplaceValue{Name: old.Name, HeadSum: sha256.Sum256(old.Value), Value: slices.Concat(r.head(), r.Payload)}
 }

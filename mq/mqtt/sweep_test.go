@@ -230,6 +230,31 @@ func TestOldRetainedMessageIsNotDeliveredAfterDeletion(t *testing.T) {
 	})
 }
 
+// A subscriber's server has read a message that release 0.14 stored, but has not yet copied it, when
+// another server converts the value. The topic may then be cleared too.
+func TestSubscriptionDuringConversion(t *testing.T) {
+	for _, cleared := range []bool{false, true} {
+		simulate(t, func(c *cluster) {
+			c.storeOld("t", "old", time.Time{})
+			p := c.b.connect(hello{})
+			c.b.partitionAfterSearch()
+			p.subscribe("t", 1)
+			c.b.set(func() { c.b.fails = nil })
+			require.NotContains(t, c.retainedValue("t"), "\x00")
+			c.start()
+			require.Contains(t, c.retainedValue("t"), "\x00")
+
+			want := "t old QoS1 retained"
+			if cleared {
+				c.a.publish(message{topic: "t", qos: 1, retain: true})
+				want = "t  QoS1"
+			}
+			c.b.reconnect()
+			p.gets("SUBACK 01", want)
+		})
+	}
+}
+
 // Release 0.2 stored values of up to mq.MaxMessageBytes, so a command cannot contain both versions.
 func TestLongestOldValueIsConverted(t *testing.T) {
 	testflags.OnlySlow(t)
@@ -250,6 +275,7 @@ func TestSweepWaitsForUpgrade(t *testing.T) {
 		c.storeOld("old", "x", time.Time{})
 		s := c.startWithout016()
 		s.publish(expiring("t", 1))
+		s.subscriber(hello{}, "old", 1).sees("old x QoS1 retained")
 		time.Sleep(time.Minute)
 		require.Equal(t, []string{"old", "t"}, c.retainedTopics())
 		require.NotContains(t, c.retainedValue("old"), "\x00")
