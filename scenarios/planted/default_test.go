@@ -28,7 +28,6 @@ var failedSubtest = regexp.MustCompile(`--- FAIL: TestOutside/\w+/(\w+/\d+|explo
 // missedByDefault lists the bugs that affect clients, but that a default lab.Test finds only with the
 // protocols' invariants.
 var missedByDefault = []string{
-	"configuration-kept-after-truncation",
 	"refused-trial-promises",
 	"reports-of-an-earlier-configuration",
 	"sync-outlives-truncation",
