@@ -335,6 +335,6 @@ func TestQueuedMessagesCountAsWaiting(t *testing.T) {
 		r := Run(s, Raft, 1)
 		require.False(t, r.Messages.Drained)
 		assert.Contains(t, r.Violation, want)
-		assert.Empty(t, served.New(r.servedHistory()).GivenUp)
+		assert.Empty(t, served.New(r.ServedHistory()).GivenUp)
 	}
 }

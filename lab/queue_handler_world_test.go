@@ -124,7 +124,8 @@ func TestResponseGapsCausedByConsumers(t *testing.T) {
 		s.Schedule = faults
 		r := Run(s, Raft, 1)
 		require.Equal(t, linearizability.VerdictOK, r.Verdict, r.Violation)
-		return *r.Summary().GapMs, served.New(r.servedHistory()).Availability(served.DefaultOutage)
+		service := served.New(r.ServedHistory())
+		return *r.Summary().GapMs, service.Availability(service.Outages(served.DefaultOutage))
 	}
 	queues := Queues{"orders": {Lease: 5 * time.Second}}
 	for _, prefetch := range []int{1, 100} {

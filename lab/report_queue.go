@@ -63,7 +63,7 @@ func (r reporter) slowMessage() (path []mqjudge.Trace, job served.Job) {
 	if x.scope != thisLoad || len(x.Rejected.Messages) == 0 {
 		return nil, job
 	}
-	history := r.servedHistory()
+	history := r.ServedHistory()
 	history.Duration = cmp.Or(r.script.end, history.Duration)
 	service := served.New(history)
 	for _, job := range service.Waiting() {

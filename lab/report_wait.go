@@ -121,7 +121,7 @@ func (*pathWatcher) afterCall(node.ID, node.Handler) {}
 // criticalPath repeats the run and returns the steps of an operation's critical path. Time without a
 // leader is divided into failure detection and elections.
 func (r reporter) criticalPath(o *Operation) (steps []critical.Step) {
-	service := served.New(r.servedHistory())
+	service := served.New(r.ServedHistory())
 	job := slices.IndexFunc(service.Requests, func(j served.Job) bool { return r.Operations[j.Operation()].Call == o.Call })
 	if job < 0 || !hasHandlerCalls(r.Result) {
 		return nil

@@ -342,6 +342,11 @@ func (t *Table) RunsCSV() []byte {
 	for i, name := range t.pointNames() {
 		position, protocol := i/len(t.Protocols), i%len(t.Protocols)
 		whyAll := t.whyExcluded(position, protocol)
+		valid, _ := t.validRuns(position, protocol)
+		isWithheld := make([]bool, len(s.Measure))
+		for m := range s.Measure {
+			isWithheld[m] = isTooSparse(valid, m)
+		}
 		for seed, o := range t.outcomesAt(position, protocol) {
 			var line []string
 			for _, v := range t.variables() {
@@ -352,18 +357,21 @@ func (t *Table) RunsCSV() []byte {
 			if why == "" && o.missesLeader {
 				why = faultsMissed
 			}
-			lines = append(lines, slices.Concat(line, o.cells(s.Measure), []string{why}, t.recoveryCells(i, o)))
+			lines = append(lines, slices.Concat(line, o.cells(s.Measure, isWithheld), []string{why}, t.recoveryCells(i, o)))
 		}
 	}
 	return csvOf(lines)
 }
 
 // cells returns a CSV cell for the value of each metric, followed by a cell that lists the metrics
-// whose values are lower bounds.
-func (o *outcome) cells(measures []Measure) (cells []string) {
+// whose values are lower bounds. The cell of a withheld metric is empty.
+func (o *outcome) cells(measures []Measure, isWithheld []bool) (cells []string) {
 	var bounds []string
 	for i, m := range measures {
 		read := o.reading(m, i)
+		if isWithheld[i] {
+			read = noReading()
+		}
 		text := Number(read.value).text()
 		if math.IsInf(read.value, 0) {
 			text = strings.TrimPrefix(fmt.Sprint(read.value), "+")

@@ -86,7 +86,7 @@ func measurePartition(p lab.Protocol, at trial) (numbers, error) {
 		}
 	}
 	return numbers{
-		"available":                   service.Availability(served.DefaultOutage),
+		"available":                   service.Availability(service.Outages(served.DefaultOutage)),
 		"leaders elected":             float64(elected),
 		"calls for election":          float64(countBroadcasts(watch.candidacies)),
 		"leaders that lacked entries": float64(watch.led),
