@@ -110,7 +110,7 @@ func (w *pathWatcher) begin(world observed, _ func(node.ID) string) {
 	if simulated, ok := world.(*sim.World); ok {
 		w.leadership = watch.ObserveLeadership(simulated, w.plan.Servers, w.plan.Settings.WriteQuorum)
 		w.causes = critical.Record(simulated)
-		w.leadership.LinksChanged = w.causes.NoteLinks
+		simulated.WatchLinks(w.causes.NoteLinks)
 	}
 }
 
@@ -137,7 +137,7 @@ func (r reporter) criticalPath(o *Operation) (steps []critical.Step) {
 	for _, leader := range r.Leaders {
 		leadership.Leaders = append(leadership.Leaders, critical.Leader(leader))
 	}
-	if w.leadership.CanLead && !r.Protocol.Promises().NoLeader {
+	if r.expectsLeader() {
 		leadership.Leaderless, leadership.NoQuorum = w.leadership.Leaderless, w.leadership.NoQuorum
 	}
 	paths := w.causes.Finish(service, leadership)

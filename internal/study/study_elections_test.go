@@ -3,6 +3,7 @@ package study
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -109,4 +110,33 @@ func TestLateLeaderWarningIsOmittedForFirstLeaderMetric(t *testing.T) {
 	}
 	assert.Contains(t, report(Throughput), "no leader for their first half")
 	assert.NotContains(t, report(FirstLeader), "no leader for their first half")
+}
+
+// Without a spread, Raft's servers always time out together and split the vote, whereas Paxos breaks the tie
+// by ballot.
+func TestPointWithoutAnyElectionSaysSo(t *testing.T) {
+	settings := []string{"rate=5", "duration=3s", "latency=7ms", "election-spread=0s"}
+	crash := "faults=crash,start=2s,target=leader"
+	table := measured(t, Study{Scenario: scenario(t, "steady", append(settings, crash)...), Measure: []Measure{Leaderless}, Seeds: 3})
+	assert.Equal(t, noLeader, table.At(lab.Raft, Leaderless).String())
+	assert.Positive(t, table.At(lab.Paxos, Leaderless).Value, "Raft's runs must not exclude those of Paxos")
+	assert.Contains(t, table.Caption(), "Raft never elected a leader in 3 of 3 runs.")
+	assert.NotContains(t, table.Caption(), "node.Leader")
+	assert.NotContains(t, table.Caption(), "seeds are excluded")
+
+	table = measured(t, Study{Scenario: scenario(t, "steady", settings...), Measure: []Measure{Availability}, Seeds: 3})
+	assert.Contains(t, table.Caption(), "Raft never elected a leader in 3 of 3 runs.")
+	assert.Zero(t, table.At(lab.Raft, Availability).Value)
+}
+
+// A run whose first election never ends has missed the fault, just like a run whose first election is late.
+func TestRunsWithoutAnyElectionAreExcluded(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := scenario(t, "steady", "rate=5", "duration=8s", "latency=7ms", "servers=5", "election-spread=1ms", "faults=crash,start=4s,target=leader")
+	table := measured(t, Study{Scenario: s, Protocols: []lab.Protocol{lab.Raft}, Measure: []Measure{Leaderless}, Seeds: 40})
+	outcomes := table.outcomesAt(0, 0)
+	assert.True(t, slices.ContainsFunc(outcomes, func(o *outcome) bool { return o.NeverElected }))
+	for _, o := range withLeader(outcomes) {
+		assert.False(t, o.NeverElected)
+	}
 }
