@@ -22,6 +22,7 @@ const (
 	Stopped                       // a fault crashed or paused the consumer during the job
 	Delayed                       // a fault delayed only this job
 	Killed                        // a fault killed only this job
+	CallFailed                    // a fault made a call fail, and Job.Try returns the error
 	Unconfirmed                   // a fault discarded the publisher confirm; the client is the producer
 )
 

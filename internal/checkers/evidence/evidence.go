@@ -63,17 +63,11 @@ type Evidence struct {
 // details vary between runs, so a test reports only one example.
 type GiveUp struct {
 	Note string `json:"note"`
-	// Saved reports whether the message appears to be recoverable.
-	Saved bool `json:"saved,omitempty"`
 }
 
-// Add replaces g if other is the better example. A lost message takes precedence over a saved message,
-// and then a shorter note over a longer note. The result does not depend on the order of the calls.
+// Add replaces g if other has a shorter note. The result does not depend on the order of the calls.
 func (g *GiveUp) Add(other GiveUp) {
 	isBetter := cmp.Or(cmp.Compare(len(other.Note), len(g.Note)), cmp.Compare(other.Note, g.Note)) < 0
-	if other.Saved != g.Saved {
-		isBetter = g.Saved
-	}
 	switch {
 	case other.Note == "":
 	case g.Note == "", isBetter:

@@ -246,8 +246,8 @@ func TestEmptyHistoryIsNotReportedAsAStall(t *testing.T) {
 }
 
 func TestOnlyOneAbandonedMessageIsReported(t *testing.T) {
-	short, long, lost := GiveUp{"one row", true}, GiveUp{"many more rows", true}, GiveUp{Note: "the queue discarded it"}
-	for _, c := range []struct{ better, worse GiveUp }{{short, long}, {lost, short}, {long, GiveUp{}}} {
+	short, long := GiveUp{"one row"}, GiveUp{"many more rows"}
+	for _, c := range []struct{ better, worse GiveUp }{{short, long}, {GiveUp{"any row"}, short}, {long, GiveUp{}}} {
 		for _, order := range [][]GiveUp{{c.better, c.worse}, {c.worse, c.better}} {
 			var seeds Evidence
 			var protocols []Passed

@@ -135,6 +135,8 @@ func (e *Episode) noteActions(life *effects.Life, isShown func(effects.Action) b
 			e.note(call, NoMark, Line{Bold: "Job delayed", Rejection: true})
 		case action.Kind == effects.Killed:
 			e.note(call, NoMark, Line{Bold: "Job killed", Rejection: true})
+		case action.Kind == effects.CallFailed:
+			e.note(call, NoMark, Line{Bold: "Call failed", Rejection: true})
 		case action.Kind == effects.Unconfirmed:
 			e.note(call, NoMark, Line{Bold: "Confirm lost", Rejection: true})
 		case action.Kind == effects.Stopped:
@@ -170,6 +172,8 @@ func (r *run) handlerFaultIn(life *effects.Life) string {
 			return "delayed job"
 		case effects.Killed:
 			return "job failure"
+		case effects.CallFailed:
+			return "failed call"
 		case effects.Unconfirmed:
 			return "lost confirmation"
 		}
