@@ -100,5 +100,6 @@ func (p *crashPointSearch) failsWithCredit(x checkedExpectation, run *Result, me
 	}
 	credited := *run
 	credited.Messages = &record
+	credited.Violation = "" // a Check does not run after another failure
 	return x.check(&credited, nil).Status == expect.Broken
 }
