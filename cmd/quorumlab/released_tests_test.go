@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// This file reads the files that users' tests wrote with releases 0.6 to 0.15.
+// This file reads the files that users' tests wrote with releases 0.6 to 0.16.
 
 // The expectation's time limit is shorter than an election, so the replay must still fail.
 func TestReleasedReplayOfExpectation(t *testing.T) {
@@ -58,6 +58,16 @@ func TestReleasedReplayOfCallFailure(t *testing.T) {
 	s := lab.Queues{"orders": {Contract: mq.EffectivelyOnce}}.Scenario(lab.Producer{Queue: "orders", Rate: 2}, consumer)
 	s.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	requireFailedExpectation(t, release09+"/tests/call-failure.json", s, "raft")
+}
+
+// The replay makes a call fail until the handler gives up, and then crashes the consumer.
+func TestReleasedReplayOfCrashWhileGivingUp(t *testing.T) {
+	consumer := lab.Consumer{Queue: "orders"}.Handle(saveAfterAcknowledging)
+	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 2}, consumer)
+	s.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	requireFailedExpectation(t, release016+"/handler-replay.json", s, "raft")
+	s.NoAutomaticFaults = true // a replay keeps its faults, although they were automatic
+	requireFailedExpectation(t, release016+"/handler-replay.json", s, "raft")
 }
 
 // TestReleasedReplayOptions covers the fullChunks, only and wantViolation fields of release 0.9.
@@ -132,4 +142,15 @@ func dropAfterFiveAttempts(job *lab.Job) {
 		job.EffectOnce("charge", job.Text)
 	}
 	job.Acknowledge()
+}
+
+//line shop_test.go:40
+func saveAfterAcknowledging(job *lab.Job) {
+	if job.Attempt <= 3 {
+		job.EffectOnce("charge", job.Text)
+	}
+	job.Acknowledge()
+	if job.Attempt > 3 {
+		job.Set("failed/"+job.Text, job.Text)
+	}
 }
