@@ -370,19 +370,9 @@ func percent(rate float64) string {
 	return fmt.Sprintf("%.*f", digits, value)
 }
 
-// fixedConfidence is the confidence required to declare a failure fixed.
-const fixedConfidence = 0.95
-
-// Fixed returns the confidence that a failure with this rate has been fixed, given that clean seeds
-// have since passed. It also returns how many more passing seeds are needed to reach 95%
-// confidence. The calculation assumes a uniform prior for the rate.
-func (r Rate) Fixed(clean int) (confidence float64, more int) {
-	return r.surprise(clean), max(0, r.CleanFor(fixedConfidence)-clean)
-}
-
-// CleanFor returns the number of passing seeds needed to conclude, with the given confidence, that
-// the failure is fixed.
-func (r Rate) CleanFor(confidence float64) int {
+// cleanFor returns the number of seeds in which a failure with this rate would recur with the given
+// probability. The calculation assumes a uniform prior for the rate.
+func (r Rate) cleanFor(confidence float64) int {
 	return sort.Search(math.MaxInt32, func(n int) bool { return r.surprise(n) >= confidence })
 }
 

@@ -32,18 +32,16 @@ func TestRateConfidenceInterval(t *testing.T) {
 	assert.Equal(t, Rate{High: 1}, RateOf(0, 0), "without any runs, the interval must span 0 to 1")
 }
 
-func TestConfidenceThatFailureIsFixed(t *testing.T) {
-	// If the bug is still present, the probability that n runs all pass is 1/(n+1) when there are no
+func TestSeedsNeededForConfidence(t *testing.T) {
+	// If the rate is unchanged, the probability that n runs all pass is 1/(n+1) when there are no
 	// earlier runs, and about 2^-n when half of many earlier runs have failed.
-	confidence, more := Rate{}.Fixed(1)
-	assert.InDelta(t, 0.5, confidence, 1e-9)
-	assert.Equal(t, 18, more, "19 passing runs in total reduce the probability to 1/20, or 5%")
-	confidence, more = RateOf(50_000, 100_000).Fixed(4)
-	assert.InDelta(t, 1-1.0/16, confidence, 0.001)
-	assert.Equal(t, 1, more)
-	confidence, more = RateOf(1, 1000).Fixed(0)
-	assert.Zero(t, confidence)
-	assert.InDelta(t, 3475, more, 10, "a failure that was seen once may be much rarer than it seems")
+	assert.InDelta(t, 0.5, Rate{}.surprise(1), 1e-9)
+	assert.Equal(t, 18, OpenFailure{Clean: 1}.SeedsNeeded(), "19 passing runs in total reduce the probability to 1/20, or 5%")
+	half := RateOf(50_000, 100_000)
+	assert.InDelta(t, 1-1.0/16, half.surprise(4), 0.001)
+	assert.Equal(t, 1, OpenFailure{Rate: half, Clean: 4}.SeedsNeeded())
+	assert.Zero(t, OpenFailure{Rate: half, Clean: 6}.SeedsNeeded())
+	assert.InDelta(t, 3475, OpenFailure{Rate: RateOf(1, 1000)}.SeedsNeeded(), 10, "a failure that was seen once may be much rarer than it seems")
 }
 
 // A results file may record the response gap as gapMs, as longestGapMs, or as both.

@@ -37,10 +37,10 @@ type mergeFlags struct {
 // mergeReport is the output of "merge --json" for sweeps.
 type mergeReport struct {
 	Sweeps []*lab.Merged `json:"sweeps"`
-	// Open lists the failures that have not yet been shown to be fixed, and so remain in the --open
-	// file. Fixed lists the failures that this merge removed from that file.
-	Open  []lab.OpenFailure `json:"open,omitempty"`
-	Fixed []lab.OpenFailure `json:"fixed,omitempty"`
+	// Open lists the failures that remain in the --open file. Removed lists the failures that this
+	// merge removed from that file, because they need no more passing seeds.
+	Open    []lab.OpenFailure `json:"open,omitempty"`
+	Removed []lab.OpenFailure `json:"fixed,omitempty"`
 }
 
 func newMerge() *cobra.Command {
@@ -60,8 +60,8 @@ Each file records which seeds were planned. If a shard is missing, there is no
 verdict, and merge prints the command that runs the missing shard.
 
 --open FILE tracks open failures across sweeps, one per line. A failure is
-considered fixed, and is removed from the file, once enough seeds have passed
-that it would have recurred with 95 % confidence.
+removed from the file once enough seeds have passed to show, with 95 %
+confidence, that its rate has fallen.
 
 ` + exitCodes,
 		Example: `  quorumlab merge sweep-*.jsonl
@@ -161,7 +161,7 @@ func (f *mergeFlags) mergeSweeps(c *cobra.Command, paths []string) error {
 	}
 	r := mergeReport{Sweeps: sweeps}
 	if f.open != "" {
-		if r.Open, r.Fixed, err = lab.UpdateOpenFailures(f.open, sweeps); err != nil {
+		if r.Open, r.Removed, err = lab.UpdateOpenFailures(f.open, sweeps); err != nil {
 			return fmt.Errorf("--open: %w", err)
 		}
 	}
@@ -202,12 +202,12 @@ func (r mergeReport) print(w io.Writer) error {
 			return err
 		}
 	}
-	if len(r.Open)+len(r.Fixed) == 0 {
+	if len(r.Open)+len(r.Removed) == 0 {
 		return nil
 	}
-	t := table.New("OPEN FAILURE", "SCENARIO", "RATE", "SEEDS PASSED", "FIXED?")
-	for _, o := range append(r.Open, r.Fixed...) {
-		t.Add(o.Kind(), o.Scenario+" on "+o.Protocol, o.Rate, o.Clean, fixedState(o))
+	t := table.New("OPEN FAILURE", "SCENARIO", "FAILED BEFORE", "PASSED SINCE", "NEEDED FOR 95 %")
+	for _, o := range append(r.Open, r.Removed...) {
+		t.Add(o.Kind(), o.Scenario+" on "+o.Protocol, fmt.Sprintf("%d of %d", o.Times, o.Runs), o.Clean, seedsNeeded(o))
 	}
 	fmt.Fprintln(w)
 	return t.WriteText(w)
@@ -277,15 +277,11 @@ func printMissing(w io.Writer, parts []shard.Missing) {
 	}
 }
 
-// fixedState returns the text that tells the user whether a previously seen failure is fixed:
-// "fixed", "no", or the statistical confidence so far and the number of additional seeds to run.
-func fixedState(o lab.OpenFailure) string {
-	confidence, more := o.Fixed(o.Clean)
-	switch {
-	case more == 0:
-		return "fixed"
-	case o.Clean == 0:
-		return "no"
+// seedsNeeded describes how many more seeds must pass before a failure is removed from the --open
+// file.
+func seedsNeeded(o lab.OpenFailure) string {
+	if more := o.SeedsNeeded(); more > 0 {
+		return names.Count(more, "more seed")
 	}
-	return fmt.Sprintf("%.0f %% confidence; run %s", 100*confidence, names.Count(more, "more seed"))
+	return "none; removed from the file"
 }

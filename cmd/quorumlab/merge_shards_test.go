@@ -237,7 +237,7 @@ func TestTestCommandWritesNoResultsOnBadFlag(t *testing.T) {
 func TestDocumentedFixProgress(t *testing.T) {
 	failure := lab.OpenFailure{Class: lab.Class{Judge: "live", Invariant: "Liveness"}, Rate: lab.RateOf(4, 100), Clean: 50, Highest: 50}
 	var printed strings.Builder
-	printField(&printed, "fixed?", failure.Progress())
+	printField(&printed, "earlier", failure.Progress())
 	assert.Contains(t, strings.Join(linesOf(t, filepath.Join(root(t), "docs/reference/sweeps.md")), ""), printed.String())
 }
 

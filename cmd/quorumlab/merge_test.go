@@ -27,20 +27,21 @@ func sweepFile(t *testing.T, seeds, failed int) string {
 	return path
 }
 
-// TestOpenFailures tracks a failure across sweeps until enough clean runs show that it is fixed.
+// TestOpenFailures tracks a failure across sweeps until enough seeds have passed.
 func TestOpenFailures(t *testing.T) {
 	open := filepath.Join(t.TempDir(), "open.jsonl")
 	code, out, errOut := call("merge", sweepFile(t, 4, 3), "--open", open)
 	assert.Equal(t, exitViolation, code, errOut)
 	assert.Contains(t, out, "4 seeds, 3 failed")
-	assert.Regexp(t, `history check: Linearizability +steady on raft .* no\n`, out)
+	assert.Regexp(t, `history check: Linearizability +steady on raft +3 of 4 +0 +\d more seeds\n`, out)
 
 	code, out, _ = call("merge", sweepFile(t, 1, 0), "--open", open)
 	assert.Equal(t, exitOK, code)
-	assert.Regexp(t, `67 % confidence; run \d more seeds`, out, "without a fix, one clean run has a probability of 2/6")
+	assert.Regexp(t, `3 of 4 +1 +3 more seeds`, out, "at the same rate, four seeds pass with a probability of 2/6 × 3/7 × 4/8 × 5/9, or 4%")
 
 	_, out, _ = call("merge", sweepFile(t, 9, 0), "--open", open)
-	assert.Contains(t, out, "fixed\n")
+	assert.Regexp(t, `3 of 4 +9 +none; removed from the file\n`, out)
+	assert.NotContains(t, strings.ToLower(out), "fixed")
 	text, err := os.ReadFile(open)
 	require.NoError(t, err)
 	assert.Empty(t, string(text))

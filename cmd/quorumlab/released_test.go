@@ -166,7 +166,7 @@ func jsonLines(t *testing.T, path string) (values []any) {
 
 // Merging a sweep of a different scenario leaves every open failure in the list unchanged.
 func TestReleasedOpenFailures(t *testing.T) {
-	for file, status := range map[string]string{"open-failures.jsonl": "1 +50 % confidence", "0.15/open-failures.jsonl": "0 +no"} {
+	for file, status := range map[string]string{"open-failures.jsonl": `1 of 2 +1 +\d+ more`, "0.15/open-failures.jsonl": `3 of 4 +0 +4 more`} {
 		path := copyOfReleased(t, file)
 		want := jsonLines(t, path)
 		code, out, complaint := call("merge", "--open", path, released+"/duels-synod-results.jsonl")

@@ -31,7 +31,7 @@ func (s *sweep) compareWithEarlier(t *tally, r *Result) (err error) {
 			return err
 		}
 	}
-	r.Fixed, err = t.fixed()
+	r.Earlier, err = t.earlierFailures()
 	return err
 }
 
@@ -48,9 +48,9 @@ func (t *test) flags() string {
 // lineNumber matches the line number in a source location, which any edit may change.
 var lineNumber = regexp.MustCompile(`:\d+`)
 
-// fixed records a test's failures, and returns a line for each earlier failure that states how
-// confident we are that it has been fixed.
-func (t *tally) fixed() (lines []string, err error) {
+// earlierFailures records a test's failures, and returns a line for each earlier failure that did
+// not recur.
+func (t *tally) earlierFailures() (lines []string, err error) {
 	var kinds []lab.FailureKind
 	for _, g := range t.groups {
 		kind := g.example.cause.kind()
@@ -111,5 +111,5 @@ func (t *test) remember(run *outcome, switches string) (string, error) {
 		return "Your code has changed, but this seed still produces the same run.", err
 	}
 	return "Your change has altered this run: its goroutines now synchronise in a different order or at different times. " +
-		"A pass therefore does not prove that the bug is fixed, so run many seeds. To add debug output without changing a run, avoid locks, channels and atomics.", err
+		"The seed may now pass although the bug remains, so run many seeds. To add debug output without changing a run, avoid locks, channels and atomics.", err
 }

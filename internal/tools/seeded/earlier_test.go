@@ -10,9 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A failure counts as fixed only if the failing seeds now pass, not if they fail differently or are skipped.
+// Passing seeds are counted only if the failing seeds now pass, not if they fail differently or are skipped.
 // The test changes only what those seeds do; the other seeds always pass.
-func TestFixIsReportedOnlyWhenFailingSeedsPass(t *testing.T) {
+func TestSeedsAreCountedOnlyWhenFailingSeedsPass(t *testing.T) {
 	const source = `package raft
 import ("math/rand"; "testing")
 func TestSometimes(t *testing.T) {
@@ -28,10 +28,10 @@ func TestSometimes(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "raft_test.go"), fmt.Appendf(nil, source, statement), 0o644))
 		report, err := Test(t.Context(), o)
 		require.NoError(t, err)
-		return fmt.Sprint(report.Tests[0].Fixed)
+		return fmt.Sprint(report.Tests[0].Earlier)
 	}
 	for _, statement := range []string{`t.Fatal("lost")`, `t.Fatal("lost, n =", 1)`, `t.Skip()`} {
-		assert.NotContains(t, claims(statement), "is fixed with", statement)
+		assert.NotContains(t, claims(statement), "passed since", statement)
 	}
-	assert.Contains(t, claims(""), "20 have passed since. The failure is fixed with")
+	assert.Contains(t, claims(""), "20 have passed since.")
 }

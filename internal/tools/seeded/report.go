@@ -43,8 +43,8 @@ type Result struct {
 	// Output is the output of the first seed, if that seed passed. It is set only if
 	// Options.AllOutput is true.
 	Output string `json:"output,omitempty"`
-	// Fixed states, for each earlier failure, how confident we are that it has been fixed.
-	Fixed []string `json:"fixed,omitempty"`
+	// Earlier states, for each earlier failure that did not recur, how many seeds have passed since.
+	Earlier []string `json:"fixed,omitempty"`
 	// Changed compares a single run with the previous run of the same seed. It is set only if the
 	// code has changed in between.
 	Changed string   `json:"changed,omitempty"`

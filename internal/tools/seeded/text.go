@@ -79,8 +79,8 @@ func (p *printer) test(name string, t *Result) {
 	if t.Changed != "" {
 		p.line(1, "%s", t.Changed)
 	}
-	for _, line := range t.Fixed {
-		p.line(1, "Fixed? %s.", strings.TrimPrefix(line, t.Test+": "))
+	for _, line := range t.Earlier {
+		p.line(1, "Earlier failure: %s.", strings.TrimPrefix(line, t.Test+": "))
 	}
 	for _, note := range t.Notes {
 		p.line(1, "Note: %s.", note)
