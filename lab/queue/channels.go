@@ -94,6 +94,9 @@ func adaptForChannels(roles []Role) []Role {
 }
 
 func (d *driver) leased(queue string, r mq.Received) {
+	if d.topology.Queues[queue].Contract == mq.AtMostOnce {
+		d.recordTransit(queue, r, false)
+	}
 	if d.record.Leased[queue] == nil {
 		d.record.Leased[queue] = make(map[uint64]time.Duration)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"quorumlab/node"
 	"quorumlab/rsm"
 )
 
@@ -129,6 +130,24 @@ func (p Push) Explain() string {
 		return "a request for a heartbeat"
 	}
 	return "a push of deliveries or responses"
+}
+
+// Deliveries returns the deliveries in a message from the service to a channel's client. For a
+// consumer of a queue, each delivery is an mq.Receive response.
+func Deliveries(m node.Message) (responses [][]byte) {
+	var u update
+	switch m := m.(type) {
+	case Push:
+		u, _ = decodeUpdate(m.update)
+	case rsm.Reply:
+		u, _ = decodeUpdate(m.Result)
+	}
+	for _, e := range u.events {
+		if e.command == 0 {
+			responses = append(responses, e.response)
+		}
+	}
+	return responses
 }
 
 func appendNumbers(b []byte, numbers ...uint64) []byte {

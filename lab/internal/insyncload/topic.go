@@ -70,6 +70,7 @@ type record struct {
 // topicPartition holds the driver's state for a partition.
 type topicPartition struct {
 	config      insync.Config
+	leader      *insync.Broker  // latest leader, which may have crashed
 	uncommitted []fetchedRecord // records that have been processed but not committed
 	readable    int64           // high watermark at the last call to noteReadable
 	// forgetful reports whether the partition's last in-sync replica restarted and may have lost
@@ -97,6 +98,7 @@ type topicDriver struct {
 	records []*record
 	byValue map[string]*record
 	worked  []mqjudge.Work
+	dropped []mqjudge.Work // records that were missing from a new leader's log
 	// tooFewInSync lists the periods in which a partition had fewer in-sync replicas than the
 	// minimum. The End of the last period is zero while that period is still open.
 	tooFewInSync []mqjudge.Period
@@ -233,7 +235,7 @@ func (d *topicDriver) Messages() *mqjudge.Record {
 		traces[i] = r.Trace
 		traces[i].Discarded = r.Confirmed > 0 && r.Deliveries > 0 && led[r.partition] && !kept[r.Value]
 	}
-	all := mqjudge.LogRecord(traces, d.worked, d.Done())
+	all := mqjudge.LogRecord(traces, d.worked, d.dropped, d.Done())
 	all.UsualUntil = d.Until + d.overtime
 	all.IdleMembers = max(0, d.consumers-d.Partitions)
 	for _, p := range d.tooFewInSync {

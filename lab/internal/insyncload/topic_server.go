@@ -8,6 +8,7 @@ import (
 	"quorumlab/lab/workload"
 	"quorumlab/node"
 	"quorumlab/scenarios/insync"
+	"quorumlab/scenarios/mqjudge"
 )
 
 // produce carries a batch of records for one partition. The producer keeps a separate Sequence
@@ -51,6 +52,7 @@ func (s *topicServer) Receive(from node.ID, m node.Message) {
 	case envelope:
 		s.brokers.Receive(from, m)
 		s.noteRestart(m.Partition)
+		s.noteLeader(m.Partition)
 		s.noteInSync(m.Partition)
 		s.noteReadable(m.Partition)
 	case produce:
@@ -103,6 +105,30 @@ func (s *topicServer) noteRestart(partition int) {
 	s.undecided[partition] = decided.Version == 0
 	if slices.Contains(decided.InSync, s.env.ID()) && !s.driver.Flush {
 		s.driver.partitions[partition].forgetful = true
+	}
+}
+
+// noteLeader detects that this server has become a partition's leader, and records which of the
+// previous leader's records are missing from its log.
+func (s *topicServer) noteLeader(partition int) {
+	d, broker := s.driver, s.of(partition)
+	p := &d.partitions[partition]
+	if _, leads := broker.Leads(); !leads || broker == p.leader || broker.Replica().Epoch != d.coordinator.decision(partition).Epoch {
+		return
+	}
+	previous := p.leader
+	p.leader = broker
+	if previous == nil {
+		return
+	}
+	kept := make(map[string]bool)
+	for _, r := range broker.Replica().Records {
+		kept[r.Value] = true
+	}
+	for _, r := range previous.Replica().Records {
+		if !kept[r.Value] {
+			d.dropped = append(d.dropped, mqjudge.Work{Queue: topicName, Value: r.Value, Ended: d.Now()})
+		}
 	}
 }
 
