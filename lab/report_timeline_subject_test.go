@@ -22,6 +22,7 @@ import (
 	"quorumlab/internal/narrative/sequence"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/blame"
+	"quorumlab/internal/text/names"
 	"quorumlab/lab/internal/workloads"
 	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
@@ -419,7 +420,7 @@ func TestReportDecodesRawResults(t *testing.T) {
 	raw := func(m rsm.StateMachine, commands ...[]byte) *Operation {
 		o := new(Operation)
 		for _, command := range commands {
-			o.Input, o.Output = linearizability.Command{Text: fmt.Sprintf("%q", command)}, fmt.Sprintf("%q", m.Apply(command))
+			o.Input, o.Output = linearizability.Command{Text: names.EncodeBinary(string(command))}, names.EncodeBinary(string(m.Apply(command)))
 		}
 		o.Outcome = linearizability.OutcomeOK
 		return o

@@ -115,12 +115,12 @@ func (r *Request) describeCommand() string {
 		return s.describeCommand(command)
 	}
 	if s.plan.protocol.isSynod() {
-		return "propose " + quotedCommand(r.request.Command)
+		return "propose " + displayBytes(r.request.Command)
 	}
 	o, ok := s.decode(linearizability.Operation{Key: r.invocation.Key, Input: r.invocation.Input})
 	switch {
 	case !ok:
-		return quotedCommand(r.request.Command)
+		return displayBytes(r.request.Command)
 	case o.Key != "":
 		return fmt.Sprintf("%s: %v", o.Key, o.Input)
 	}
@@ -142,9 +142,9 @@ func (r *Request) describeResponse() string {
 	case !r.Answered():
 		return o.Answer()
 	case s.plan.protocol.isSynod():
-		return "chosen value " + quotedCommand(r.answer)
+		return "chosen value " + displayBytes(r.answer)
 	case !ok:
-		return quotedCommand(r.answer) // Answer would quote the recorded output a second time
+		return displayBytes(r.answer)
 	case returnsPrevious(o):
 		return "previous value " + o.Answer()
 	}

@@ -107,7 +107,7 @@ func TestStepsUseConsistentNotation(t *testing.T) {
 		{Scenario{Workload: CounterWorkload()}, rsm.Add(5), `add(5)`, `previous value 0`},
 		{Scenario{Workload: CounterWorkload()}, rsm.ReadCounter(), `read()`, `0`},
 		{Scenario{Protocols: []Protocol{Synod}}, []byte("A"), `propose "A"`, `chosen value "A"`},
-		{Scenario{Workload: custom}, rsm.Add(1), `"\x02\x02"`, quotedCommand(rsm.NewCounter().Apply(rsm.Add(1)))},
+		{Scenario{Workload: custom}, rsm.Add(1), `binary(0202)`, displayBytes(rsm.NewCounter().Apply(rsm.Add(1)))},
 	} {
 		ending := c.request + " → " + c.result
 		assert.Equal(t, []string{ending}, withoutElections(stepsOf(t, c.scenario, func(s *Script) { s.Do(c.command) })))

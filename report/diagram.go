@@ -170,7 +170,8 @@ func (r runRenderer) calls(name string, blamed map[int64]bool) []plots.Call {
 	for _, o := range r.Result.Operations {
 		if fmt.Sprintf("C%d", o.Machine) == name {
 			all = append(all, plots.Call{
-				Start: o.Called, End: o.Ended, Outcome: served.PlotOutcome(o.Outcome), Blamed: blamed[o.Call], Label: o.Text(),
+				Start: o.Called, End: o.Ended, Outcome: served.PlotOutcome(o.Outcome), Blamed: blamed[o.Call],
+				Label: r.Result.Readable(o).Text(),
 			})
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"quorumlab/linearizability"
 	"quorumlab/play/page"
@@ -41,6 +42,21 @@ const maxShown = 60
 // explanation e is empty, a generic explanation is used. The text argument is displayed below the
 // diagram.
 func HistoryPage(r linearizability.Report, e linearizability.Explanation, text string, annotations []linearizability.Annotation) ([]byte, error) {
+	return page.History(newOperationsPage(r, e, text, annotations))
+}
+
+// replace applies a replacer to all text about the operations.
+func (p *operationsPage) replace(r *strings.Replacer) {
+	p.Why, p.Text = r.Replace(p.Why), r.Replace(p.Text)
+	for _, row := range p.Rows {
+		for i := range row.Items {
+			item := &row.Items[i]
+			item.Text, item.Answer, item.Says = r.Replace(item.Text), r.Replace(item.Answer), r.Replace(item.Says)
+		}
+	}
+}
+
+func newOperationsPage(r linearizability.Report, e linearizability.Explanation, text string, annotations []linearizability.Annotation) operationsPage {
 	data := operationsPage{Title: "This history is not linearizable", Why: e.String(), Text: text, Rows: []operationsRow{}}
 	if r.Sequential {
 		data.Title = "This history is not sequentially consistent"
@@ -95,7 +111,7 @@ func HistoryPage(r linearizability.Report, e linearizability.Explanation, text s
 		}
 		data.add("client "+r.Client(op.Client), item)
 	}
-	return page.History(data)
+	return data
 }
 
 // add appends an item to the named row, creating the row if necessary.

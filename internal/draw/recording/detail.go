@@ -102,8 +102,12 @@ func (r *Run) Detail(first, last uint64) Detail {
 func (r *Run) addValuesRead(d *Detail) {
 	for _, o := range r.Result.Operations {
 		inRange := o.Ended >= d.Events[0].At && o.Ended <= d.Events[len(d.Events)-1].At
+		if !inRange {
+			continue
+		}
+		o = r.Result.Readable(o)
 		completedRead := o.Input == linearizability.Read{} && o.Outcome == linearizability.OutcomeOK
-		if !inRange || !completedRead {
+		if !completedRead {
 			continue
 		}
 		i, _ := slices.BinarySearchFunc(d.Events, o.Ended, func(e Event, at time.Duration) int { return cmp.Compare(e.At, at) })

@@ -31,13 +31,14 @@ func (r *Run) Operations(start, end time.Duration) []Operation {
 	}
 	before := lastOperations
 	for i := called - 1; i >= 0; i-- {
-		o := &all[i]
+		o := all[i]
 		if o.Ended < start {
 			if before == 0 {
 				continue
 			}
 			before--
 		}
+		o = r.Result.Readable(o)
 		one := Operation{Client: o.Machine - 1, Call: o.Called, End: o.Ended, Text: fmt.Sprint(o.Input), Outcome: o.Outcome.String()}
 		if o.Key != "" {
 			one.Text = o.Key + ": " + one.Text

@@ -4,7 +4,6 @@ package machines
 
 import (
 	"fmt"
-	"strconv"
 
 	"quorumlab/linearizability"
 	"quorumlab/rsm"
@@ -13,8 +12,6 @@ import (
 // Specification describes a model that responds like a single copy of a state machine.
 type Specification struct {
 	New func() rsm.StateMachine
-	// Quoted specifies that the history contains commands and responses as Go string literals, as in a script.
-	Quoted bool
 	// IsRead, if non-nil, reports whether a command is read-only.
 	IsRead func(command string) bool
 	// Updated, if non-nil, is called for each command that changes the state.
@@ -31,21 +28,10 @@ func (s Specification) apply(state, command string) (next, response string) {
 	if err := m.Restore([]byte(state)); err != nil {
 		panic(fmt.Errorf("%T.Restore rejected the output of its own Snapshot method: %w", m, err))
 	}
-	response = s.respond(m, command)
+	response = string(m.Apply([]byte(command)))
 	next = string(m.Snapshot())
 	if next != state && s.Updated != nil {
 		s.Updated(command)
 	}
 	return next, response
-}
-
-func (s Specification) respond(m rsm.StateMachine, command string) string {
-	if !s.Quoted {
-		return string(m.Apply([]byte(command)))
-	}
-	unquoted, err := strconv.Unquote(command)
-	if err != nil {
-		panic(err) // unreachable, because a script quotes every command
-	}
-	return strconv.Quote(string(m.Apply([]byte(unquoted))))
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
-	"strconv"
 
 	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
@@ -33,21 +32,17 @@ func DecoderFor(machine rsm.StateMachine) *Decoder {
 	return nil
 }
 
-// Decode converts an operation whose input and output are a quoted command and result. It returns
-// false if either is malformed.
+// Decode converts an operation whose input and output are a command and its result, as encoded by
+// names.EncodeBinary. It returns false if either is malformed.
 func (d *Decoder) Decode(op linearizability.Operation) (linearizability.Operation, bool) {
 	raw, _ := op.Input.(linearizability.Command)
-	command, err := strconv.Unquote(raw.Text)
-	if err != nil {
-		return op, false
-	}
-	op.Key, op.Input = d.input([]byte(command))
+	op.Key, op.Input = d.input([]byte(names.DecodeBinary(raw.Text)))
 	if op.Input == nil || op.Outcome != linearizability.OutcomeOK {
 		return op, op.Input != nil
 	}
-	quoted, _ := op.Output.(string)
-	result, _ := strconv.Unquote(quoted) // an empty result fails to decode
-	op.Output, err = d.output(op.Input, []byte(result))
+	result, _ := op.Output.(string)
+	var err error
+	op.Output, err = d.output(op.Input, []byte(names.DecodeBinary(result)))
 	return op, err == nil
 }
 

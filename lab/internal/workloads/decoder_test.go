@@ -2,11 +2,11 @@ package workloads
 
 import (
 	"slices"
-	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
+	"quorumlab/internal/text/names"
 	"quorumlab/linearizability"
 	"quorumlab/rsm"
 )
@@ -24,8 +24,8 @@ func TestDecoderAcceptsOnlyPossibleResults(t *testing.T) {
 	for i, command := range commands {
 		for _, result := range slices.Concat(results...) {
 			_, ok := DecoderFor(rsm.NewKeyValue()).Decode(linearizability.Operation{
-				Input:   linearizability.Command{Text: strconv.Quote(string(command))},
-				Output:  strconv.Quote(result),
+				Input:   linearizability.Command{Text: names.EncodeBinary(string(command))},
+				Output:  names.EncodeBinary(result),
 				Outcome: linearizability.OutcomeOK,
 			})
 			assert.Equal(t, slices.Contains(results[i], result), ok, "command %q, result %q", command, result)
