@@ -129,6 +129,7 @@ func TestResumeRejectsMismatchedResultsFile(t *testing.T) {
 	for _, c := range []struct{ old, new, want string }{
 		{`"version":2`, `"version":9`, "version: 9 is not supported"},
 		{`"seed":1`, `"seed":"x"`, "line 2: seed: a JSON string is not allowed here; want a whole number that is not negative"},
+		{`"seed":1`, `"faults":{"versoin":1},"seed":1`, `line 2: faults: unknown field "versoin"`},
 		{`{"format"`, `{"farmat"`, "not a results file"},
 	} {
 		require.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(text), c.old, c.new, 1)), 0o644))

@@ -141,6 +141,8 @@ func TestReadReplay(t *testing.T) {
 		{`"think":"10ms"`, `"think":"-10ms"`, "client 1: think: -10ms is negative"},
 		{`"number":4`, `"number":0`, "client 2: calls: call 1"},
 		{`"kind":"crash"`, `"kind":"crush"`, `fault 1: kind: "crush" is unknown`},
+		{`"kind":"crash"`, `"kind":"crush"`, `replay: line 3: schedule: fault 1: kind`},
+		{`"kind":"crash"`, "\n\n" + `"kind":"crush"`, `replay: line 5: schedule: fault 1: kind`},
 		{`"judge":"live"`, `"judge":"late"`, `failure: judge: "late" is not one of inside, outside, live, expected`},
 		{`"fingerprint":"y"}`, `"fingerprint":"y"`, "ends in the middle"},
 		{good, ``, "ends in the middle"},

@@ -34,7 +34,7 @@ func ReadSchedule(r io.Reader) (Schedule, error) {
 	}
 	schedule, err := parseSchedule(source)
 	if line, column := strictjson.Position(source, err); line > 0 {
-		err = fmt.Errorf("line %d, column %d: %w", line, column, err)
+		err = strictjson.PositionError{Line: line, Column: column, Err: err}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("schedule: %w", err)

@@ -41,6 +41,19 @@ func Position(file []byte, err error) (line, column int) {
 	return 1 + bytes.Count(before, []byte("\n")), len(before) - bytes.LastIndexByte(before, '\n')
 }
 
+// PositionError is an error with the one-based line and column at which it occurred. A caller that
+// parsed a value from within a larger file can use it to correct or omit the position.
+type PositionError struct {
+	Line, Column int
+	Err          error
+}
+
+func (e PositionError) Error() string {
+	return fmt.Sprintf("line %d, column %d: %v", e.Line, e.Column, e.Err)
+}
+
+func (e PositionError) Unwrap() error { return e.Err }
+
 // DecodesItself reports whether *t implements json.Unmarshaler or encoding.TextUnmarshaler.
 func DecodesItself(t reflect.Type) bool {
 	p := reflect.PointerTo(t)
