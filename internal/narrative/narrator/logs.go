@@ -45,8 +45,9 @@ func (n *narrator) formatLogs() string {
 	return strings.Join(lines, "\n")
 }
 
-// chooseColumns returns the indexes that the violation is about, or else the first index that a
-// running server has not committed. A single index is shown between its neighbours.
+// chooseColumns returns the indexes that the violation is about, or else the first index at which the
+// running servers' logs differ, or else the first index that a running server has not committed. A
+// single index is shown between its neighbours.
 func (n *narrator) chooseColumns(next causal.Index, last uint64) []uint64 {
 	columns := slices.Clone(n.indexes)
 	for _, index := range n.namedIndexes() {
@@ -58,20 +59,57 @@ func (n *narrator) chooseColumns(next causal.Index, last uint64) []uint64 {
 		slices.Sort(columns)
 		return columns
 	}
+	var running []node.ID
 	centre := last
 	for id := range n.ServerIDs() {
 		if !n.isDown(id, next) && !n.isSpare(id, next) {
+			running = append(running, id)
 			centre = min(centre, n.StatusAfter(n.stateOf(id, next)).Committed+1)
 		}
 	}
 	if len(columns) == 1 {
 		centre = columns[0]
+	} else if index, found := n.firstDifference(running, next, last); found {
+		centre = index
 	}
 	columns = nil
 	for index := max(centre, 2) - 1; index <= max(centre, min(centre+1, last)); index++ {
 		columns = append(columns, index)
 	}
 	return columns
+}
+
+// firstDifference returns the first index at which two servers have different entries just before the
+// call next, or at which one of them is missing the other's entry. If the failure names servers, the
+// other servers are allowed to lag.
+func (n *narrator) firstDifference(servers []node.ID, next causal.Index, last uint64) (index uint64, found bool) {
+	named := n.namedServers()
+	calls := make([]causal.Index, len(servers))
+	for i, id := range servers {
+		calls[i] = n.stateOf(id, next)
+	}
+	for index = 1; index <= last; index++ {
+		var entries []node.LogEntry
+		for i, call := range calls {
+			entry := n.Entry(call, index)
+			mayLag := len(named) > 0 && !slices.Contains(named, servers[i])
+			isExcused := index < n.StatusAfter(call).First || mayLag
+			if !isEmpty(entry) || !isExcused {
+				entries = append(entries, entry)
+			}
+		}
+		// Paxos may store one value with different ballots, whereas a Raft entry includes its term.
+		differs := func(e node.LogEntry) bool {
+			if n.hasSlots() {
+				return !isSame(e, entries[0])
+			}
+			return !isIdentical(e, entries[0])
+		}
+		if slices.ContainsFunc(entries, differs) {
+			return index, true
+		}
+	}
+	return 0, false
 }
 
 // isSpare reports whether a machine has not joined the cluster yet.
