@@ -233,10 +233,10 @@ func (t *tally) conclude(r *Result) {
 // describeFirstRun adds the output and notes of the test's lowest seed to the result.
 func (t *tally) describeFirstRun(r *Result) {
 	if t.backups.dir != "" { // report backups even if the first run was interrupted
-		r.Notes = append(r.Notes, "the files that this test left behind were moved, and are kept until you delete them. They are in "+t.backups.dir)
+		r.Notes = append(r.Notes, "the files left behind by this test's first run, and by any run that changed an existing file, are kept until you delete them. They are in "+t.backups.dir)
 	}
 	if t.backups.err != nil {
-		r.Notes = append(r.Notes, fmt.Sprintf("some files that this test left behind could not be moved: %v", t.backups.err))
+		r.Notes = append(r.Notes, fmt.Sprintf("some files that this test left behind could not be moved or deleted: %v", t.backups.err))
 	}
 	if t.first == nil {
 		return

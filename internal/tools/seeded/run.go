@@ -82,12 +82,13 @@ func (t *test) runProcess(ctx context.Context, p plan) (*outcome, error) {
 	if err != nil {
 		return nil, err
 	}
+	started := time.Now()
 	if err := c.Start(); err != nil {
 		return nil, errors.Join(ctx.Err(), stopServing(), fmt.Errorf("cannot start the test binary: %w", err))
 	}
 	_ = c.Wait() // ProcessState is more informative than the error
 	if p.alone {
-		defer func() { t.backups.err = cmp.Or(t.backups.err, t.moveToBackups(p.seed, temporary, &printed.outside)) }()
+		defer func() { t.backups.err = cmp.Or(t.backups.err, t.cleanUp(p.seed, started, temporary, &printed.outside)) }()
 	}
 	if err := cmp.Or(ctx.Err(), stopServing()); err != nil {
 		return nil, err

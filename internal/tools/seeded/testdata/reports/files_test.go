@@ -39,3 +39,8 @@ func TestFilesOfProcess(t *testing.T) {
 	check(t, err)
 	fmt.Fprintln(f, os.Getpid())
 }
+
+func TestFilesOnlyOutput(t *testing.T) {
+	check(t, os.Mkdir(*shared+"/output", 0o755))
+	check(t, os.WriteFile(*shared+"/output/log", fmt.Append(nil, rand.Int()), 0o644))
+}
