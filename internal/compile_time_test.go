@@ -45,6 +45,7 @@ func TestWhiteBoxTestsCauseLittleRecompilation(t *testing.T) {
 func TestLabImportersDoNotRecompileQueueContainers(t *testing.T) {
 	testflags.OnlySlow(t)
 	compiled := func(dir string) []byte {
+		testflags.NeverCache()
 		archive, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", module+"/"+dir).Output()
 		require.NoError(t, err)
 		code, err := os.ReadFile(strings.TrimSpace(string(archive)))

@@ -84,6 +84,7 @@ func TestGoCode(t *testing.T) {
 	require.NoError(t, err)
 	file := filepath.Join(folder, "overlay.json")
 	require.NoError(t, os.WriteFile(file, overlay, 0o644))
+	testflags.NeverCache()
 	c := exec.Command("go", append([]string{"build", "-overlay", file}, packages...)...)
 	c.Dir = absolute
 	output, err := c.CombinedOutput()

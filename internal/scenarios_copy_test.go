@@ -27,6 +27,7 @@ func TestScenariosCanBeCopied(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(module, folder, filepath.Base(from)), content, 0o644))
 	}
 	runGo := func(arguments ...string) {
+		testflags.NeverCache()
 		command := exec.Command("go", arguments...)
 		command.Dir = module
 		output, err := command.CombinedOutput()

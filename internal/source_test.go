@@ -90,6 +90,7 @@ func TestGenerateWorksAfterPageIsRenamed(t *testing.T) {
 
 // runGo runs the go command in a directory, and returns its output.
 func runGo(t *testing.T, dir string, arguments ...string) string {
+	testflags.NeverCache()
 	command := exec.Command("go", arguments...)
 	command.Dir = dir
 	command.Stderr = os.Stderr

@@ -54,6 +54,7 @@ func TestCorrectCommandProgramsPass(t *testing.T) {
 // A program in another module follows that module's go directive, as it does outside the simulator.
 func TestOtherModuleKeepsItsGoVersion(t *testing.T) {
 	slow(t)
+	testflags.NeverCache()
 	plain, err := exec.Command("go", "-C", "testdata/commands/other", "run", "-ldflags=-w", "./cmd/web", "plain").CombinedOutput()
 	require.NoError(t, err, "%s", plain)
 	require.Equal(t, "shared loop variable: true, in a newer file: false, panic(nil): <nil>, wildcards: true, Seed works: false", string(plain))
@@ -139,6 +140,7 @@ func TestLogsAreReproducible(t *testing.T) {
 
 func TestCodeCoverageIncludesSimulatedPrograms(t *testing.T) {
 	testflags.OnlyExhaustive(t) // links six binaries
+	testflags.NeverCache()
 	cover := func(pattern string, flags ...string) (out string, passed bool) {
 		arguments := []string{"test", "./testdata/commands", "./testdata/commands/store", "-vet=off", "-count=1", "-run", "^(" + pattern + ")$"}
 		return leavesNothing(t, exec.Command("go", append(arguments, flags...)...))

@@ -101,6 +101,7 @@ func main() {
 
 func TestBuildWithOverlay(t *testing.T) {
 	testflags.OnlySlow(t) // slow tier only, because this package's other tests already build with the overlay
+	testflags.NeverCache()
 	g, err := toolchain.Installed()
 	require.NoError(t, err)
 	g, err = g.OutsideModuleCache(t.TempDir())
@@ -128,6 +129,7 @@ func main() {
 // does not depend on the addresses in their keys.
 func TestMapOrder(t *testing.T) {
 	testflags.OnlySlow(t)
+	testflags.NeverCache()
 	g, err := toolchain.Installed()
 	require.NoError(t, err)
 	g, err = g.OutsideModuleCache(t.TempDir())

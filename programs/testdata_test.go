@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // Tests that are expected to fail are in the packages under testdata. Linking a package takes longer
@@ -35,6 +37,7 @@ var makeBinariesFolder = sync.OnceValue(func() (err error) {
 func testdata(t *testing.T, pkg, pattern string, flags ...string) *exec.Cmd {
 	t.Helper()
 	slow(t)
+	testflags.NeverCache()
 	require.NoError(t, makeBinariesFolder())
 	binary := filepath.Join(binaries, pkg)
 	link, _ := linked.LoadOrStore(pkg, sync.OnceValue(func() error {

@@ -82,6 +82,7 @@ type pageReader struct {
 }
 
 func newPageReader(t *testing.T, clone string, page docs.Page) *pageReader {
+	testflags.NeverCache()
 	// Records of earlier failures affect a report, so use a separate user cache directory, but
 	// keep the Go build cache.
 	cache, err := exec.Command("go", "env", "GOCACHE").Output()

@@ -119,6 +119,7 @@ func TestDocumentedClients(t *testing.T) {
 			require.Contains(t, b.script(), c.port)
 			ctx, cancel := context.WithTimeout(t.Context(), serveTimeout)
 			defer cancel()
+			testflags.NeverCache()
 			shell := exec.CommandContext(ctx, "sh", "-ec", strings.ReplaceAll(b.script(), c.port, port))
 			shell.Env = append(os.Environ(), "no_proxy=*")
 			shell.WaitDelay = serveTimeout // in case a client outlives the shell

@@ -17,6 +17,7 @@ import (
 // printing the path of the results page.
 func TestTourFitsOnScreen(t *testing.T) {
 	testflags.OnlySlow(t)
+	testflags.NeverCache()
 	tour := exec.Command("go", "test", "./scenarios/tour", "-v", "-artifacts", "-count=1", "-vet=off", "-outputdir="+t.TempDir())
 	tour.Dir = root(t)
 	printed, err := tour.CombinedOutput()

@@ -49,6 +49,7 @@ func TestLessonProgramsRun(t *testing.T) {
 	}
 	require.Len(t, shown, 4)
 	program := filepath.Join(t.TempDir(), "course.exe")
+	testflags.NeverCache()
 	build := exec.Command("go", "build", "-ldflags=-w", "-o", program, "./examples/course")
 	build.Dir = root(t)
 	out, err := build.CombinedOutput()

@@ -14,10 +14,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/testing/testflags"
 )
 
 // call runs the command in this process, and returns its exit code and output.
 func call(arguments ...string) (code int, out, errOut string) {
+	if len(arguments) > 0 && slices.Contains([]string{"test", "maelstrom", "grade"}, arguments[0]) {
+		testflags.NeverCache() // these commands build or start programs that are not embedded in this binary
+	}
 	var o, e bytes.Buffer
 	code = run(arguments, &o, &e)
 	return code, o.String(), e.String()

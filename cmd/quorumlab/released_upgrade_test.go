@@ -252,6 +252,7 @@ func sourceOfRelease(t *testing.T, release string) (dir string) {
 }
 
 func runIn(t *testing.T, dir string, command ...string) {
+	testflags.NeverCache()
 	c := exec.Command(command[0], command[1:]...)
 	c.Dir = dir
 	out, err := c.CombinedOutput()

@@ -188,6 +188,7 @@ func build(t *testing.T, exercise string, mistakes, correct []answer) (program s
 	}
 	files[exercise+"/answers/main.go"] = fmt.Sprintf(answersMain, folder, &imports, &calls)
 	program = filepath.Join(t.TempDir(), "answers")
+	testflags.NeverCache()
 	out, err := exec.Command("go", "build", "-ldflags=-w", "-overlay", writeOverlay(t, files), "-o", program, "./"+exercise+"/answers").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program

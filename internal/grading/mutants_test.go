@@ -194,6 +194,7 @@ func (s subject) compile(t *testing.T, edits ...string) (program string, names [
 		filepath.Join(exercisesDir, s.name, s.name+".go"):      code,
 		filepath.Join(exercisesDir, s.name, "mutants_test.go"): fmt.Sprintf(server, s.name, imported, s.firstLoss),
 	})
+	testflags.NeverCache()
 	out, err := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-o", program, exercisesDir+"/"+s.name).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	return program, names

@@ -41,6 +41,7 @@ func TestReleasedAcceptorKeepsItsGrade(t *testing.T) {
 		filepath.Join(dir, "acceptor.go"):      string(solution),
 		filepath.Join(dir, "released_test.go"): fmt.Sprintf(gradeReleased, testflags.SlowAmount(glance, 100)),
 	})
+	testflags.NeverCache()
 	out, err := exec.Command("go", "test", "-vet=off", "-ldflags=-w", "-overlay", overlay, "-run", "^TestReleased$", "-v", dir).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Contains(t, string(out), "earned 100 points")

@@ -69,6 +69,7 @@ func TestReportIdentifiesStepThatUsedStaleState(t *testing.T) {
 	require.Len(t, names, len(staleMistakes))
 	files["reports/main.go"] = fmt.Sprintf(reportsMain, &imports, &calls)
 	program := filepath.Join(t.TempDir(), "reports")
+	testflags.NeverCache()
 	out, err := exec.Command("go", "build", "-ldflags=-w", "-overlay", writeOverlay(t, files), "-o", program, "./reports").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 

@@ -99,6 +99,7 @@ func compileWithEndings(t *testing.T, dir, solution string) (grade func(variable
 	require.NoError(t, os.WriteFile(filepath.Join(dir, exercise+".go"), []byte(solution), 0o644))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "end.go"), fmt.Appendf(nil, endingFile, exercise, &cases), 0o644))
 	program := filepath.Join(dir, "grade.exe")
+	testflags.NeverCache()
 	build := exec.Command("go", "test", "-c", "-vet=off", "-ldflags=-w", "-o", program)
 	build.Dir = dir
 	out, err := build.CombinedOutput()

@@ -30,6 +30,7 @@ func TestDocumentedProgram(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	var complaints strings.Builder
+	testflags.NeverCache()
 	run := exec.CommandContext(ctx, "go", "run", "-ldflags=-w", file)
 	run.Stderr = &complaints
 	run.WaitDelay = time.Second

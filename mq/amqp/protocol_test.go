@@ -15,6 +15,7 @@ import (
 func TestGeneratedProtocolIsUpToDate(t *testing.T) {
 	testflags.OnlySlow(t) // compiles the generator
 	path := filepath.Join(t.TempDir(), "protocol.go")
+	testflags.NeverCache()
 	out, err := exec.Command("go", "run", "./generate", path).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	want, err := os.ReadFile(path)

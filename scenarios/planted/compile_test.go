@@ -33,6 +33,7 @@ type compiler struct {
 }
 
 func newCompiler(t *testing.T) *compiler {
+	testflags.NeverCache()
 	list := exec.Command("go", "list", "-export", "-deps", "-f", `{{.ImportPath}}|{{.Export}}|{{join .GoFiles ","}}`, "./cmd/quorumlab")
 	list.Dir = root
 	out, err := list.Output()

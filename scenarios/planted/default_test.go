@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/scenarios/planted"
 )
 
@@ -86,6 +87,7 @@ func TestMissedBugsAreDocumented(t *testing.T) {
 func runDefault(t *testing.T, overlay, protocol string) string {
 	dir := t.TempDir()
 	program := filepath.Join(dir, "outside")
+	testflags.NeverCache()
 	out, err := exec.Command("go", "test", "-c", "-vet=off", "-overlay="+overlay, "-o", program, "./testdata/outside").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	test := exec.Command(program, "-test.run=/"+protocol, "-shrink=false")

@@ -292,6 +292,7 @@ func TestUnpack(t *testing.T) {
 	testflags.OnlySlow(t)
 	dir := t.TempDir()
 	require.NoError(t, quorumlab.Copy(dir))
+	testflags.NeverCache()
 	list := exec.Command("go", "list", "-deps", "-mod=readonly", "./cmd/quorumlab")
 	list.Dir, list.Env = dir, append(os.Environ(), "GOWORK=off")
 	out, err := list.CombinedOutput()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/tools/patched"
 	"quorumlab/scenarios/planted"
 )
@@ -29,6 +30,7 @@ var foundBy = regexp.MustCompile(`(?m)^Found by: (\S+) (\S+)$`)
 
 // requireFailure requires the named test to fail when the bug is planted.
 func requireFailure(t *testing.T, b planted.Bug, folder, name string) {
+	testflags.NeverCache()
 	test := exec.Command("go", "test", "-vet=off", "-overlay", writeOverlay(t, b), "-run", name, folder)
 	test.Dir = root
 	test.Env = append(os.Environ(), "QUORUMLAB_SLOW=all")
@@ -49,6 +51,7 @@ func TestServerBugs(t *testing.T) {
 	require.NoError(t, err)
 	// This binary only checks the runs. It builds a second binary, with the bug, to run on the simulated machines.
 	program := filepath.Join(t.TempDir(), "servertest")
+	testflags.NeverCache()
 	out, err := exec.Command("go", "test", "-c", "-vet=off", "-o", program, serverTests).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	for _, b := range bugs {
@@ -91,6 +94,7 @@ var headline = regexp.MustCompile(`_test\.go:\d+: (.*)\n(?:.*\n){0,13}?.*In seed
 // firstViolation runs tests until one reports a client-visible violation.
 func firstViolation(t *testing.T, program, overlay, files string, tests selection) string {
 	goEnv := func(name string) string {
+		testflags.NeverCache()
 		out, err := exec.Command("go", "env", name).Output()
 		require.NoError(t, err)
 		return name + "=" + strings.TrimSpace(string(out))

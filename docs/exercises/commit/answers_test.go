@@ -67,6 +67,7 @@ func TestRightAnswers(t *testing.T) {
 func TestItFits(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t) // compiles package raft
+	testflags.NeverCache()
 	if err := withOverlay("build", "./raft"); err != nil {
 		t.Error(err)
 	}

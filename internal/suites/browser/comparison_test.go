@@ -11,12 +11,15 @@ import (
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // comparisonReport runs the compare command and returns the path of its HTML report.
 func comparisonReport(t *testing.T, arguments ...string) string {
 	t.Helper()
 	dir := t.TempDir()
+	testflags.NeverCache()
 	command := exec.Command("go", append([]string{"run", "./cmd/quorumlab", "compare", "--out", dir}, arguments...)...)
 	command.Dir = filepath.Join("..", "..", "..")
 	if out, err := command.CombinedOutput(); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/testing/testport"
 )
 
@@ -45,6 +46,7 @@ func newCluster(t testing.TB) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), program: *program}
 	if c.program == "" {
 		c.program = filepath.Join(c.dir, "quorumlab")
+		testflags.NeverCache()
 		out, err := exec.Command("go", "-C", "../../..", "build", "-o", c.program, "./cmd/quorumlab").CombinedOutput()
 		require.NoError(t, err, "%s", out)
 	}

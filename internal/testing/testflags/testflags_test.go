@@ -3,6 +3,7 @@ package testflags_test
 import (
 	"flag"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -67,5 +68,22 @@ func TestChosenSeeds(t *testing.T) {
 			assert.Equal(t, c.want, seeds)
 			assert.Equal(t, c.want == nil, err != nil, "%v", err)
 		})
+	}
+}
+
+// NeverCache relies on internals of the go command, so the newest-go step runs this test too.
+func TestNeverCache(t *testing.T) {
+	testflags.OnlySlow(t)
+	testflags.NeverCache()
+	for test, wantsCached := range map[string]bool{"TestOrdinary": true, "TestNever": false, "TestNeverWithManyInputs": false} {
+		var out []byte
+		for range 2 {
+			command := exec.Command("go", "test", "-vet=off", "-run=^"+test+"$", "./testdata/cached")
+			command.Env = append(os.Environ(), "GOFLAGS=")
+			var err error
+			out, err = command.CombinedOutput()
+			require.NoError(t, err, "%s", out)
+		}
+		assert.Equal(t, wantsCached, strings.Contains(string(out), "(cached)"), "%s: %s", test, out)
 	}
 }

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 var keep = flag.String("mistakes", "", "the file in which to keep the program with all mistakes, to run them by hand")
@@ -157,6 +159,7 @@ func (e Example) build(t *testing.T, variants []Variant) (program string) {
 	if *keep != "" {
 		program = *keep
 	}
+	testflags.NeverCache()
 	build := exec.Command("go", "test", "-c", "-vet=off", "-tags", "whatif", "-overlay", list, "-o", program, "./"+e.dir())
 	build.Dir = absRoot
 	out, err := build.CombinedOutput()

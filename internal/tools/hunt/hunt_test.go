@@ -158,6 +158,7 @@ func init() {
 // The hunter binary is rebuilt for every bug, so it must not import the embedded source or the plotting packages.
 func TestHunterAvoidsLargeDependencies(t *testing.T) {
 	testflags.OnlySlow(t)
+	testflags.NeverCache()
 	out, err := exec.Command("go", "list", "-deps", "../hunter").Output()
 	require.NoError(t, err)
 	packages := strings.Fields(string(out))

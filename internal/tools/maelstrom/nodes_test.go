@@ -35,6 +35,7 @@ func TestMain(m *testing.M) {
 
 func build(name string, env ...string) (string, error) {
 	path := filepath.Join(built, name)
+	testflags.NeverCache()
 	cmd := exec.Command("go", "build", "-o", path, samples+"node")
 	cmd.Env = append(os.Environ(), env...)
 	if output, err := cmd.CombinedOutput(); err != nil {

@@ -108,6 +108,7 @@ func TestStaleChildBinaryIsRebuilt(t *testing.T) {
 	module := t.TempDir()
 	require.NoError(t, os.CopyFS(module, os.DirFS("testdata")))
 	dir := filepath.Join(module, "daemons")
+	testflags.NeverCache()
 	for _, line := range []string{"build -o main/voterd main/voterd.go", "test -vet=off -run OK", "test -vet=off ../sockets"} {
 		c := exec.Command("go", strings.Fields(line)...)
 		c.Dir = dir

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
 )
 
 // The verdicts for ordinary Go tests must be consistent with those of go test.
@@ -16,6 +18,7 @@ func TestVerdictsMatchGoTest(t *testing.T) {
 		t.Skip("some of these tests need Linux")
 	}
 	o := options(t, "ordinary")
+	testflags.NeverCache()
 	c := exec.Command("go", "test", "-vet=off", "-v", "-count=10")
 	c.Dir = o.Packages[0]
 	printed, _ := c.CombinedOutput() // some of the tests fail on purpose
