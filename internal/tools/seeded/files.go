@@ -47,6 +47,20 @@ func (f *outsideFiles) inReplacedDir(path string) bool {
 	return false
 }
 
+// isBehindLink reports whether the run has replaced an ancestor directory of path with a symbolic
+// link, so that path now refers to a different file.
+func (f *outsideFiles) isBehindLink(path string) bool {
+	for dir := filepath.Dir(path); dir != path; path, dir = dir, filepath.Dir(dir) {
+		if _, changed := f.isNew[dir]; !changed {
+			continue
+		}
+		if info, err := os.Lstat(dir); err == nil && info.Mode().Type() == fs.ModeSymlink {
+			return true
+		}
+	}
+	return false
+}
+
 // move records a rename or link. Both paths must already have been passed to change, unless they
 // are in the temporary directory.
 func (f *outsideFiles) move(from, to string) {
