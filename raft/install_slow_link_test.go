@@ -87,3 +87,17 @@ func TestSilentPeerDoesNotPinOldSnapshot(t *testing.T) {
 		require.EqualValues(t, 10, f.peer(3).sending.index)
 	}
 }
+
+// A peer that responds to a heartbeat but not to the first chunk has missed that chunk. Its transfer
+// restarts with the latest snapshot, but only once.
+func TestMissedSnapshotIsReplacedOnce(t *testing.T) {
+	f := largeChunkLeader(t)
+	first := f.snapshot.index
+	for range 2 {
+		f.snapshot.index++
+		require.False(t, f.sendsChunkAfter(f.config.HeartbeatInterval))
+		f.respondToRound(f.reads.round)
+		require.True(t, f.sendsChunkAfter(f.config.ElectionTimeoutMin))
+		require.Equal(t, first+1, f.peer(3).sending.index)
+	}
+}
