@@ -1,0 +1,72 @@
+package lab
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/swarm"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/raft"
+	"quorumlab/rsm"
+)
+
+// narrowSeeds returns the first n seeds that use the narrow profile.
+func narrowSeeds(n int) (seeds []uint64) {
+	for seed := uint64(1); len(seeds) < n; seed++ {
+		if swarm.IsNarrowSeed(seed) {
+			seeds = append(seeds, seed)
+		}
+	}
+	return seeds
+}
+
+func TestOnlyBuiltInRaftAndPaxosDrawNarrowProfile(t *testing.T) {
+	seed := narrowSeeds(1)[0]
+	themeOf := func(s Scenario, p Protocol) Theme {
+		plan, err := resolve(s, p, seed)
+		require.NoError(t, err)
+		return plan.Config.(Swarm).Theme
+	}
+	custom := Raft
+	custom.Server = func(members []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
+		return Raft.Server(members, machine, settings)
+	}
+	ordinary := swarm.DrawProfiled(seed).Theme
+	nested := Scenario{Vary: func(uint64) Scenario { return namedSwarm() }}
+	for _, s := range []Scenario{namedSwarm(), nested} {
+		assert.EqualValues(t, "narrow", themeOf(s, Raft))
+		assert.EqualValues(t, "narrow", themeOf(s, Paxos))
+		assert.Equal(t, ordinary, themeOf(s, custom))
+		assert.Equal(t, ordinary, themeOf(s, viewstamped))
+	}
+
+	withSetting, err := namedSwarm().With("servers=5")
+	require.NoError(t, err)
+	assert.Equal(t, ordinary, themeOf(withSetting, Raft))
+	assert.NotEqualValues(t, "narrow", themeOf(defaultTestOf(t, Raft)))
+
+	requested, err := namedSwarm().With("theme=narrow")
+	require.NoError(t, err)
+	assert.EqualValues(t, "narrow", themeOf(requested, custom))
+}
+
+// The profile must stage what it is meant to: a copy that ends the term of a Raft leader.
+func TestNarrowProfilePassesRaftAndPaxos(t *testing.T) {
+	testflags.OnlySlow(t)
+	seeds, staged := narrowSeeds(20), 0
+	for _, seed := range seeds {
+		for _, p := range []Protocol{Raft, Paxos} {
+			r := Run(namedSwarm(), p, seed)
+			require.Equal(t, linearizability.VerdictOK, r.Verdict, "%s, seed %d: %s %v", p.Name, seed, r.Violation, r.Err)
+			require.Empty(t, r.TooSlow, "%s, seed %d", p.Name, seed)
+			if r.Marks[string(raft.MarkSnapshotInstalled)] > 0 && r.Marks[string(raft.MarkLeaderWithoutQuorum)] > 0 {
+				staged++
+			}
+		}
+	}
+	assert.Greater(t, staged, len(seeds)/2)
+}
