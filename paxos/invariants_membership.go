@@ -3,6 +3,7 @@ package paxos
 import (
 	"slices"
 
+	"quorumlab/node"
 	"quorumlab/rsm"
 )
 
@@ -110,10 +111,41 @@ func (inv *Invariants) checkProposal(m *machine, p Proposal) error {
 	if err := inv.checkAdopted(m, p); err != nil {
 		return err
 	}
+	if err := inv.checkNewMembers(m, p); err != nil {
+		return err
+	}
 	if len(inv.electorates) < 2 {
 		return nil // already checked when the server became leader
 	}
 	return inv.checkPrepared(m, inv.governing(m, p.Slot), p.Ballot, p.Slot)
+}
+
+// checkNewMembers checks that a leader adds only servers that have acknowledged one of its heartbeat
+// rounds. A server that is not running would otherwise enlarge the quorum without contributing to it.
+// A change that the leader adopted in phase 1 is exempt, because it may already be chosen.
+func (inv *Invariants) checkNewMembers(m *machine, p Proposal) error {
+	s := m.server
+	servers, isChange := membershipOf(p.Request)
+	isOwn := s.role == leading && s.ballot == p.Ballot && p.Slot > s.inheritedTo
+	if !isChange || !isOwn || s.config.LearningRounds == 0 {
+		return nil
+	}
+	for _, id := range servers {
+		i := s.roster.position(id)
+		hasResponded := i >= 0 && s.heartbeats.answered[i] > 0
+		// The leader may have learned of a server's removal only after it accepted the request.
+		if !hasResponded && !inv.wasMemberSince(id, m.ledFrom) {
+			return violation(newMembersRespond, m, "proposed to add server %d in slot %d, although that server has not responded", id, p.Slot)
+		}
+	}
+	return nil
+}
+
+// wasMemberSince reports whether a server is an acceptor of the given slot or of a later slot.
+func (inv *Invariants) wasMemberSince(id node.ID, slot Slot) bool {
+	return slices.ContainsFunc(inv.electorates[inv.electorateOf(slot):], func(e electorate) bool {
+		return slices.Contains(e.Servers, id)
+	})
 }
 
 // checkPrepared checks that a quorum of a slot's acceptors has durably promised a

@@ -69,6 +69,26 @@ func (rec *recorded) checkChange(s *Server, i Index) error {
 			"server %d appended a configuration at index %d before the previous configuration at index %d was committed",
 			rec.id, i, before)
 	}
+	return rec.checkNewMembers(s, i)
+}
+
+// checkNewMembers checks that a leader adds only servers that have acknowledged some of its log
+// (dissertation §4.2.1). A server that is not running would otherwise enlarge the majority without
+// contributing to it. checkMatch verifies the acknowledgements themselves.
+func (rec *recorded) checkNewMembers(s *Server, i Index) error {
+	if s.config.LearningRounds == 0 {
+		return nil
+	}
+	for _, id := range s.log.at(i).Configuration.Voters {
+		if rec.configuration.has(id) {
+			continue
+		}
+		if p := s.peer(id); p == nil || p.matchIndex == 0 {
+			return violation(newMembersRespond,
+				"server %d appended a configuration at index %d that adds server %d, which has not responded",
+				rec.id, i, id)
+		}
+	}
 	return nil
 }
 

@@ -31,6 +31,7 @@ func newManualCluster(t *testing.T) *manualCluster {
 func (s *manualCluster) reboot(id node.ID) *Server {
 	config := DefaultConfig(servers(3))
 	config.CheckQuorum, config.PreVote = false, false // the clock never advances, so no server would grant a vote if these were enabled
+	config.LearningRounds = 0                         // reconfigure adds servers without waiting for them
 	s.servers[id] = New(newFakeEnv(id), config, &recorder{})
 	s.servers[id].Start()
 	return s.servers[id]

@@ -24,6 +24,7 @@ func (inv *Invariants) Invariants() []node.Invariant {
 		{Name: quorumHeard, Text: "A leader steps down if it loses contact with a majority."},
 		{Name: configurationInLog, Text: "A server uses the latest configuration in its log."},
 		{Name: configurationChange, Text: "The membership changes one step at a time."},
+		{Name: newMembersRespond, Text: "Unless LearningRounds is zero, a leader proposes a new member only after that server has responded."},
 		{Name: snapshotSafety, Text: "A snapshot contains the result of applying the committed entries."},
 		{Name: snapshotDurable, Text: "A snapshot replaces log entries only once it is durable."},
 		{Name: repairedTruly, Text: "A repaired server has recovered every committed entry that it had acknowledged."},

@@ -470,6 +470,11 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 			s.makeCandidate(3, 3)
 			return 3
 		}},
+		{"a new member that has never responded", newMembersRespond, func(s *manualCluster) node.ID {
+			s.servers[1].config.LearningRounds = 1
+			s.reconfigure(&Configuration{Voters: servers(4)})
+			return 1
+		}},
 		{"a read served before its round is acknowledged", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
 			r.config.Reads = ReadIndex
