@@ -36,14 +36,14 @@ func (f *fixture) respondToRound(round uint64) {
 // the chunk was lost.
 func TestLargeChunkIsRetransmittedOnceHeartbeatPasses(t *testing.T) {
 	f := largeChunkLeader(t)
-	earlier := f.reads.round
+	earlier := f.round
 	require.False(t, f.sendsChunkAfter(2*time.Second))
 	f.respondToRound(earlier)
 	require.False(t, f.sendsChunkAfter(2*time.Second), "the response belongs to a heartbeat that preceded the chunk")
-	f.respondToRound(f.reads.round)
+	f.respondToRound(f.round)
 	require.False(t, f.sendsChunkAfter(f.config.HeartbeatInterval-1), "the responses may have been reordered")
-	f.respondToRound(f.reads.round)
-	earlier = f.reads.round
+	f.respondToRound(f.round)
+	earlier = f.round
 	require.True(t, f.sendsChunkAfter(1))
 	require.False(t, f.sendsChunkAfter(2*time.Second), "the duplicate is in flight too")
 	f.respondToRound(earlier)
@@ -58,7 +58,7 @@ func TestLostChunkIsRetransmittedPromptlyOnFastLink(t *testing.T) {
 		f.peer(3).sending.previous = previous
 		for range 2 {
 			require.False(t, f.sendsChunkAfter(f.config.HeartbeatInterval))
-			f.respondToRound(f.reads.round)
+			f.respondToRound(f.round)
 		}
 		require.True(t, f.sendsChunkAfter(f.config.HeartbeatInterval))
 	}
@@ -96,7 +96,7 @@ func TestMissedSnapshotIsReplacedOnce(t *testing.T) {
 	for range 2 {
 		f.snapshot.index++
 		require.False(t, f.sendsChunkAfter(f.config.HeartbeatInterval))
-		f.respondToRound(f.reads.round)
+		f.respondToRound(f.round)
 		require.True(t, f.sendsChunkAfter(f.config.ElectionTimeoutMin))
 		require.Equal(t, first+1, f.peer(3).sending.index)
 	}

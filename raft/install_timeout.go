@@ -23,7 +23,7 @@ func (s *Server) continueSnapshot(p *peer) {
 		s.sendChunk(p)
 		return
 	}
-	s.env.Send(p.id, AppendEntries{Term: s.currentTerm, Round: s.reads.round}) // an empty message that matches any log
+	s.env.Send(p.id, AppendEntries{Term: s.currentTerm, Round: s.round}) // an empty message that matches any log
 }
 
 // maxSilence returns how long the leader waits for a response to a chunk before it may restart the

@@ -100,7 +100,7 @@ func (s *manualCluster) commit(id node.ID, index Index) {
 func (s *manualCluster) lease() {
 	s.t.Helper()
 	r := s.servers[1]
-	r.config.Reads, r.reads.round = ReadLease, 1
+	r.config.Reads, r.round = ReadLease, 1
 	require.NoError(s.t, s.check(1))
 	require.NoError(s.t, s.check(2))
 	r.reads.acked, r.peers[0].round, r.reads.leaseUntil = 1, 1, time.Second

@@ -185,7 +185,7 @@ func (inv *Invariants) checkConfirmed(h *recorded, s *Server) error {
 // it has handled an event since the round started.
 func (inv *Invariants) checkAnswered(h *recorded, s *Server) error {
 	own := &h.authority
-	if s.reads.round == own.round {
+	if s.round == own.round {
 		if s.reads.acked < own.round || own.acked == own.round {
 			return nil
 		}
@@ -200,7 +200,7 @@ func (inv *Invariants) checkAnswered(h *recorded, s *Server) error {
 		}
 		return nil
 	}
-	own.round = s.reads.round
+	own.round = s.round
 	if own.calls == nil {
 		own.calls = make(map[node.ID]int)
 	}
@@ -216,7 +216,7 @@ func same(a, b waitingRead) bool {
 
 func (inv *Invariants) checkLease(h *recorded, s *Server) error {
 	own, now := &h.authority, s.env.Now()
-	for round := own.round + 1; round <= s.reads.round; round++ {
+	for round := own.round + 1; round <= s.round; round++ {
 		own.begun = append(own.begun, roundStart{round, now})
 	}
 	for len(own.begun) > 1 && own.begun[1].round <= s.reads.acked {

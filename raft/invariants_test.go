@@ -478,33 +478,33 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 		{"a read served before its round is acknowledged", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
 			r.config.Reads = ReadIndex
-			r.reads.round, r.reads.waiting = 1, []waitingRead{{round: 1, from: 9}}
+			r.round, r.reads.waiting = 1, []waitingRead{{round: 1, from: 9}}
 			require.NoError(s.t, s.check(1))
 			r.reads.waiting = nil
 			return 1
 		}},
 		{"a read joins a round that has already started", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
-			r.config.Reads, r.reads.round = ReadIndex, 1
+			r.config.Reads, r.round = ReadIndex, 1
 			require.NoError(s.t, s.check(1))
 			r.reads.waiting = []waitingRead{{round: 1}}
 			return 1
 		}},
 		{"a round acknowledged by a server that never received it", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
-			r.config.Reads, r.reads.round = ReadIndex, 1
+			r.config.Reads, r.round = ReadIndex, 1
 			require.NoError(s.t, s.check(1))
 			require.NoError(s.t, s.check(2))
 			r.reads.acked, r.peers[0].round = 1, 1
 			require.NoError(s.t, s.check(1), "the first round must count, because server 2 has since handled an event")
-			r.reads.round = 2
+			r.round = 2
 			require.NoError(s.t, s.check(1))
 			r.reads.acked, r.peers[0].round = 2, 2
 			return 1
 		}},
 		{"a round acknowledged by a minority", readsOwnRound, func(s *manualCluster) node.ID {
 			r := s.servers[1]
-			r.config.Reads, r.reads.round = ReadIndex, 1
+			r.config.Reads, r.round = ReadIndex, 1
 			require.NoError(s.t, s.check(1))
 			r.reads.acked = 1
 			return 1
@@ -512,7 +512,7 @@ func TestInvariantsReportViolatedProperty(t *testing.T) {
 		{"a round acknowledged by half of a joint configuration", readsOwnRound, func(s *manualCluster) node.ID {
 			s.reconfigure(&Configuration{Voters: servers(5), Old: servers(3)})
 			r := s.servers[1]
-			r.config.Reads, r.reads.round = ReadIndex, 1
+			r.config.Reads, r.round = ReadIndex, 1
 			require.NoError(s.t, s.check(1))
 			require.NoError(s.t, s.check(2))
 			r.reads.acked, r.peers[0].round = 1, 1

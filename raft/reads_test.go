@@ -86,11 +86,11 @@ func TestReadWaitsForCommitInCurrentTerm(t *testing.T) {
 		f := readingLeader(t, mode, false)
 		f.read(1)
 		require.NotContains(t, f.env.timers, FlushTimer)
-		f.ack(2, f.reads.round)
+		f.ack(2, f.round)
 		answered, _ := f.servedReads()
 		require.Empty(t, answered)
 		f.expire(FlushTimer)
-		f.ack(2, f.reads.round)
+		f.ack(2, f.round)
 		answered, _ = f.servedReads()
 		require.Equal(t, []uint64{1}, answered)
 	}
@@ -183,7 +183,7 @@ func TestWritesExtendLease(t *testing.T) {
 func TestLeadershipTransferInvalidatesLease(t *testing.T) {
 	f := readingLeader(t, ReadLease, true)
 	f.expire(HeartbeatTimer)
-	f.ack(2, f.reads.round)
+	f.ack(2, f.round)
 	f.receive(clientAddress, rsm.TransferLeadership{To: 2})
 	f.take()
 	f.read(1)
