@@ -39,7 +39,7 @@ func TestReplayFileDeterminesGoroutineSwitches(t *testing.T) {
 	assert.Contains(t, out, `switches: by: invalid value "luck"`)
 }
 
-// TestReleasedSwitches replays files of releases 0.4 and 0.15 that fail only with their recorded switches.
+// TestReleasedSwitches replays files of earlier releases that fail only with their recorded switches.
 // The counts depend on goroutine order, and therefore on a random stream that the simulator also
 // consumes whenever it creates a map. The report must say so if a count differs from the recorded one.
 func TestReleasedSwitches(t *testing.T) {
@@ -47,6 +47,7 @@ func TestReleasedSwitches(t *testing.T) {
 		"0.4/programs/faults-program-3-replay.json":  "1665",
 		"0.4/programs/faults-program-4-replay.json":  "1913",
 		"0.15/programs/faults-program-3-replay.json": "1665",
+		"0.16/programs/faults-program-3-replay.json": "1676",
 	} {
 		path, err := filepath.Abs("../internal/released/testdata/" + file)
 		require.NoError(t, err)

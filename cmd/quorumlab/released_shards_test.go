@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -162,6 +163,34 @@ func TestReleasedStudyShardsMerge(t *testing.T) {
 	checkReleasedStudy(t, release015, "study")
 	checkReleasedStudy(t, release015, "retired") // fixes one setting that no longer exists, and varies another
 	checkReleasedStudy(t, release016, "traffic") // varies snapshot-keep, and has the divisors of the traffic metrics
+	checkReleasedStudy(t, release016, "outage")  // has an availability and a timeline
+}
+
+// Release 0.16 found no clear dip in these runs, although it saved their waits for a new leader.
+func TestReleasedRecoveryTimesAreRecalculated(t *testing.T) {
+	var got struct {
+		Study struct {
+			Timelines []struct{ BackAfter float64 }
+		}
+	}
+	out := mustCall(t, exitOK, "merge --json --out "+t.TempDir()+" "+releasedShards(release016, "outage"))
+	require.NoError(t, json.Unmarshal([]byte(out), &got))
+	require.Len(t, got.Study.Timelines, 2)
+	for _, timeline := range got.Study.Timelines {
+		assert.InDelta(t, 200, timeline.BackAfter, 100, "a failover takes about one election timeout")
+	}
+}
+
+// Release 0.16 defined availability differently, so a mean over both kinds of shard would be meaningless.
+func TestReleasedAvailabilityIsNotMixedWithNewShards(t *testing.T) {
+	const command = "compare steady --set rate=20 --set duration=6s --set faults=crash,start=2s,target=leader " +
+		"--measure availability --measure gap --measure throughput --timeline --seeds 4"
+	old, current := copyOfReleased(t, "0.16/outage-1.jsonl"), filepath.Join(t.TempDir(), "outage-2.jsonl")
+	requireRejected(t, command+" --shard 1/2", old)
+	mustCall(t, exitOK, command+" --shard 2/2 --results "+current)
+	code, _, complaint := call("merge", "--out", t.TempDir(), old, current)
+	assert.Equal(t, exitUsage, code)
+	assert.Contains(t, complaint, "build")
 }
 
 // The file contains 2 of 200 seeds, and only its defaultSeeds field records that total.

@@ -18,7 +18,7 @@ import (
 	"quorumlab/internal/tools/maelstrom"
 )
 
-// This file reads the files that the drill and maelstrom commands wrote in releases 0.3 and 0.15.
+// This file reads the files that the drill and maelstrom commands wrote in earlier releases.
 
 func readJSON(t *testing.T, path string, value any) {
 	text, err := os.ReadFile(path)
@@ -81,6 +81,7 @@ func normalise(table map[string]any) map[string]any {
 func TestReleasedDrill(t *testing.T) {
 	t.Run("0.3", func(t *testing.T) { checkReleasedDrill(t, release03+"/drill") })
 	t.Run("0.15", func(t *testing.T) { checkReleasedDrill(t, release015+"/drill") })
+	t.Run("0.16", func(t *testing.T) { checkReleasedDrill(t, release016+"/drill") })
 }
 
 func checkReleasedDrill(t *testing.T, dir string) {

@@ -31,7 +31,7 @@ import (
 var commits = map[string]string{
 	"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe", "0.6": "cf902bc4", "0.7": "d15cd6f2",
 	"0.8": "ce4dc858", "0.9": "8fe8ecc3", "0.10": "68df2415", "0.11": "d919b7a6", "0.12": "9dad5225",
-	"0.13": "d30a6f5f", "0.14": "9257d815", "0.15": "ae89156d",
+	"0.13": "d30a6f5f", "0.14": "9257d815", "0.15": "ae89156d", "0.16": "de36f918",
 }
 
 // TestRollingUpgrade upgrades three servers one at a time. Each server falls so far behind that
@@ -39,13 +39,13 @@ var commits = map[string]string{
 func TestRollingUpgrade(t *testing.T) {
 	testflags.OnlySlow(t)
 	current := currentProgram(t)
-	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14"} {
+	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15"} {
 		t.Run(number, func(t *testing.T) {
 			testflags.OnlyExhaustive(t)
 			testRollingUpgrade(t, buildRelease(t, number), current)
 		})
 	}
-	t.Run("0.15", func(t *testing.T) { testRollingUpgrade(t, buildRelease(t, "0.15"), current) })
+	t.Run("0.16", func(t *testing.T) { testRollingUpgrade(t, buildRelease(t, "0.16"), current) })
 }
 
 func testRollingUpgrade(t *testing.T, old, current string) {

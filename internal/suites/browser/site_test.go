@@ -35,13 +35,13 @@ func publish(t testing.TB) string {
 // requests the explanation of a failing run, and opens step mode.
 func TestSiteWithoutAServer(t *testing.T) {
 	dir := publish(t)
-	for _, link := range []string{"", "#playground/raft/2?v=5&at=election", "#duels/synod/1?v=5"} {
+	for _, link := range []string{"", "#playground/raft/2?v=6&at=election", "#duels/synod/1?v=6"} {
 		ctx := visit(t, "file://"+dir+"/index.html"+link)
 		await(t, ctx, `play.state.runs[0].recording.verdict === "ok"`)
 		if link == "" {
-			do(t, ctx, chromedp.Evaluate(`play.call("save", {link: "steady/raft/1?v=5", as: "replay"}).then((file) => { window.saved = file.name; }); 0`, nil),
+			do(t, ctx, chromedp.Evaluate(`play.call("save", {link: "steady/raft/1?v=6", as: "replay"}).then((file) => { window.saved = file.name; }); 0`, nil),
 				poll(`window.saved === "steady-raft-1-replay.json"`))
-			do(t, ctx, chromedp.Evaluate(`play.call("run", {link: "stale-lease/raft/1?v=5"}).then((run) => { window.why = run.why; }); 0`, nil),
+			do(t, ctx, chromedp.Evaluate(`play.call("run", {link: "stale-lease/raft/1?v=6"}).then((run) => { window.why = run.why; }); 0`, nil),
 				poll(`window.why`))
 		}
 	}
@@ -57,7 +57,7 @@ func TestSiteWhileTheEngineLoads(t *testing.T) {
 	files := http.FileServer(http.Dir(publish(t)))
 	for name, c := range map[string]struct{ link, meanwhile string }{
 		"start": {"", `play.state.playing && play.state.time > 0 && document.querySelector(".cluster .spot")`},
-		"link":  {"#leader-crash/paxos/7?v=5&at=election", `play.state.runs.length === 0 && document.querySelector(".cluster canvas")?.width > 300`},
+		"link":  {"#leader-crash/paxos/7?v=6&at=election", `play.state.runs.length === 0 && document.querySelector(".cluster canvas")?.width > 300`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			held, release := context.WithCancel(t.Context())
@@ -96,7 +96,7 @@ func TestSiteWithoutItsEngine(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "engine-program.js")); err != nil {
 		t.Fatal(err)
 	}
-	ctx := visit(t, "file://"+dir+"/index.html#leader-crash/raft/7?v=5")
+	ctx := visit(t, "file://"+dir+"/index.html#leader-crash/raft/7?v=6")
 	await(t, ctx, `document.querySelector("#problem").textContent.includes("engine-program.js")`)
 }
 
@@ -106,9 +106,9 @@ func linkFor(seed int) string {
 	protocol := [...]string{"raft", "paxos"}[seed%2]
 	switch {
 	case seed%9 == 8:
-		return fmt.Sprintf("swarm/%s/%d?v=5", protocol, seed)
+		return fmt.Sprintf("swarm/%s/%d?v=6", protocol, seed)
 	case seed%25 == 0:
-		return fmt.Sprintf("lossy/%s/%d?v=5", protocol, seed)
+		return fmt.Sprintf("lossy/%s/%d?v=6", protocol, seed)
 	}
 	faults := [...]string{
 		"crash,start=%dms,end=2s,target=leader",
@@ -117,7 +117,7 @@ func linkFor(seed int) string {
 		"clock-drift,start=%dms,end=3s,target=leader,rate=0.05",
 		"slow-cpu,start=%dms,end=3s,target=leader,perMessage=exponential(2ms)",
 	}
-	return fmt.Sprintf("playground/%s/%d?v=5&faults="+faults[seed/2%len(faults)], protocol, seed, 500+seed)
+	return fmt.Sprintf("playground/%s/%d?v=6&faults="+faults[seed/2%len(faults)], protocol, seed, 500+seed)
 }
 
 // Each seed must produce the same run in WebAssembly as in native code.
