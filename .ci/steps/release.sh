@@ -14,7 +14,7 @@ step_slow-command() {
 
 # Part of slow: the tests of studies and comparisons pass.
 step_slow-studies() {
-	slow_tests ./internal/{study,measure}/... ./internal/{draw/figure,tools/experiment,suites/performance} ./scenarios/comparison
+	slow_tests ./internal/{study,measure}/... ./internal/{draw/figure,tools/experiment,suites/known,suites/performance} ./scenarios/comparison
 }
 
 # Part of slow: the tests of package lab and of the protocols' rules pass.

@@ -94,10 +94,13 @@ func (s *Service) noteAttempt(sent rsm.Request, e *sim.Event) {
 		client := int(e.Machine-workload.ClientID(1)) + 1
 		*r = request{id: served.RequestID{Client: client, Start: e.At}, sequence: sent.Sequence}
 	}
+	if r.server != 0 && s.isWrongServer(r.server, e.Machine) { // a fault began while the request was in flight
+		r.server = 0
+	}
 	switch {
 	case r.isPinned:
 	case r.server != 0: // any additional delay is the service's fault
-	case !s.canServe(e.Peer), s.servesOnlyOthers(e.Peer, e.Machine):
+	case s.isWrongServer(e.Peer, e.Machine):
 		s.Detours[r.id] = served.Forever
 	default:
 		r.server = e.Peer
@@ -105,6 +108,11 @@ func (s *Service) noteAttempt(sent rsm.Request, e *sim.Event) {
 			s.Detours[r.id] = e.At
 		}
 	}
+}
+
+// isWrongServer reports whether a client's attempt at the server must fail, even if the service is available.
+func (s *Service) isWrongServer(server, client node.ID) bool {
+	return !s.canServe(server) || s.servesOnlyOthers(server, client)
 }
 
 // canServe reports whether the server might serve a request. A follower might, because a custom
