@@ -22,11 +22,13 @@ func (s *Server) maxChunkDelay() time.Duration {
 }
 
 // shrinkChunks is called if a peer responds to a chunk after the leader has stepped down. It reduces
-// the chunk size if the chunk was slow enough to have ended the term.
+// the chunk size if the chunk was slow enough to have ended the term. If the previous chunk was fast, the
+// peer has probably been paused instead, and smaller chunks would only add round trips.
 func (s *Server) shrinkChunks(p *peer) {
 	size := s.chunkBytes(p)
 	wasSlow := p.getsSnapshot() && s.env.Now()-p.sending.at >= s.maxChunkDelay()
-	if wasSlow && size > smallChunkBytes {
+	followsFastChunk := 0 < p.sending.previous && p.sending.previous < s.maxChunkDelay()
+	if wasSlow && !followsFastChunk && size > smallChunkBytes {
 		p.chunkLimit = max(size/4, smallChunkBytes)
 		p.sending = sending{} // a duplicate response must not reduce the size again
 	}
@@ -36,9 +38,10 @@ func (s *Server) shrinkChunks(p *peer) {
 // such as a pause, so a reduced size grows while a larger chunk would still be harmless.
 //
 // The chunk has blocked the link at most since the peer's previous response. The time since the chunk
-// was sent would include the round trip, so the size would never recover on a long but fast link.
+// was sent would include the round trip, so the size would never recover on a long but fast link. A chunk
+// that a heartbeat has overtaken has blocked the link at most until then.
 func (s *Server) growChunks(p *peer) {
-	blocked := s.env.Now() - p.sending.clearAt
+	blocked := cmp.Or(p.sending.overtaken, s.env.Now()-p.sending.clearAt)
 	if p.chunkLimit > 0 && blocked < s.maxChunkDelay()*2/3 {
 		p.chunkLimit = min(p.chunkLimit+p.chunkLimit/4, s.config.SnapshotChunkBytes)
 	}

@@ -169,6 +169,13 @@ func (c *cluster) limit(id node.ID, bytesPerSecond int64) {
 	c.Begin(sim.Bandwidth{Target: sim.Machine(id), BytesPerSecond: bytesPerSecond})
 }
 
+// pause suspends a server, and runs the rest of the cluster in the meantime.
+func (c *cluster) pause(id node.ID, length time.Duration) {
+	resume := c.Begin(sim.Pause{Target: sim.Machine(id)})
+	c.wait(length)
+	resume()
+}
+
 func (c *cluster) wait(d time.Duration) {
 	c.t.Helper()
 	require.NoError(c.t, c.Run(c.Now()+d), "seed %d", c.seed)

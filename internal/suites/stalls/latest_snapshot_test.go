@@ -124,3 +124,19 @@ func (c *cluster) isCopying(leader, to node.ID) bool {
 	}
 	return false
 }
+
+// The leader compacts its log while a new server's first chunk is in flight. The deadline for that server's
+// progress suffices for one chunk, but not for two.
+func TestReplacedSnapshotCountsAsProgress(t *testing.T) {
+	for _, rate := range testflags.Amount([]int64{120}, []int64{100, 120, 150, 170}) {
+		c := start(t, setup{protocol: "raft", seed: 1, members: 3, spares: 1, snapshotEvery: 100})
+		c.fill(5, 100*kB)
+		c.churn(100)
+		c.limit(4, rate*kB)
+		c.send(rsm.ChangeMembership{ID: 1, Servers: ids(4)})
+		c.wait(100 * ms)
+		c.churn(120)
+		c.await("a response to the change", 60*second, func() bool { return len(c.admin) > 0 })
+		require.Equal(t, rsm.OK, c.admin[0].Status, "%d kB/s: %v", rate, c.admin[0])
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
+	"quorumlab/raft"
 	"quorumlab/rsm"
 	"quorumlab/sim"
 )
@@ -113,6 +114,29 @@ func TestOverlappingRequestsReceiveOneResponse(t *testing.T) {
 				require.Len(t, a.replies, 1, "%s, seed %d: %v to S%d", protocol, c.seed, a.request, a.to)
 			}
 			c.awaitWrite(5 * second)
+		}
+	}
+}
+
+// persistentAdministrator repeats its request after every response.
+type persistentAdministrator struct{ administrator }
+
+func (a *persistentAdministrator) Receive(node.ID, node.Message) { a.Start() }
+
+// One administrator replaces a crashed server, while another keeps requesting a transfer to that server.
+func TestFailedTransfersDoNotStarveChange(t *testing.T) {
+	for _, protocol := range protocols {
+		for _, rounds := range []int{1, 10} {
+			c := start(t, setup{protocol: protocol, seed: 1, members: 3, spares: 1, raft: func(c *raft.Config) { c.LearningRounds = rounds }})
+			leader, f := c.Leader(), c.followers()
+			c.Crash(f[0])
+			c.send(rsm.ChangeMembership{ID: 1, Servers: []node.ID{leader, f[1], 4}})
+			c.wait(2 * ms)
+			c.AddClient(func(env node.Env) node.Handler {
+				return &persistentAdministrator{administrator{env: env, to: leader, request: rsm.TransferLeadership{To: f[0]}}}
+			})
+			c.await("a response to the change", second, func() bool { return len(c.admin) > 0 })
+			require.Equal(t, rsm.OK, c.admin[0].Status, "%s: %v", protocol, c.admin[0])
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 // The other profiles use tiny values and tiny snapshot chunks, so no message ever blocks a link. In the
 // narrow profile, the state is large and the links are slow for the whole run, so one chunk delays the
 // heartbeats behind it for longer than an election timeout. The run ends with a bare quorum that
-// includes a server that needs a snapshot, so the service can resume only after the copy.
+// includes a lagging server. If that server needs a snapshot, the service can resume only after the copy.
 
 const (
 	narrowOneIn      = 50 // on average, one seed in this many uses the narrow profile
@@ -53,7 +53,7 @@ func (sw *Swarm) narrowLinks() {
 	sw.FlexibleQuorums = false // a large promise can miss every ballot
 }
 
-// narrowFaults crashes a server for the last third of the fault phase, so that it needs a snapshot.
+// narrowFaults crashes a server for the last third of the fault phase, so that it may need a snapshot.
 // EndWithBareQuorum keeps that server in the final quorum.
 func (sw Swarm) narrowFaults(seed uint64, phase time.Duration) sim.Schedule {
 	start := (phase * 2 / 3).Truncate(time.Millisecond)
