@@ -29,7 +29,7 @@ func TestReplayAfterHandlerIsEdited(t *testing.T) {
 		assert.Equal(t, want, r.Verdict)
 		assert.Positive(t, r.Evidence().Hits["crash-point"])
 
-		s.Schedule = saved.Schedule // the user specified this crash point, so no others are tried
+		s.Schedule, s.NoAutomaticFaults = saved.Schedule, true // no other crash points are tried
 		assert.ErrorIs(t, new(handlerWatch).replayInTest(s, saved, Raft).Err, errMissedCrash)
 	}
 }

@@ -30,6 +30,8 @@ var handlerBugs = map[string]handlerBug{
 	"publish repeated after timeout": {numbersEachPublish, `(?s)produced it 2 times.*an injected timeout`},
 	"loop keeps the last error":      {chargesItems, `never produced it with the key`},
 	"saga compensates first":         {compensates, `(?s)is released and charged.*crashed`},
+	"saga keeps a timed-out charge":  {cancelsAfterRetry, `(?s)is cancelled but charged.*an injected timeout`},
+	"retry handler skips the order":  {sharesSeenRow, `never produced it, because the handler of next`},
 	"retrying row is skipped":        {marksRetrying, `never produced it.* acknowledged attempt 2`},
 	"dead letter saved too late":     {archivesDeadLetters, `(?s)never produced it, because the handler of next.*crashed`},
 	"dead letter dropped next time":  {redrivesOnce, `never produced it, because the handler of next`},
@@ -134,6 +136,48 @@ func compensates(isFixed bool) Scenario {
 		if j.Get(key) == "cancelled" {
 			j.EffectOnce("release", j.Text)
 		}
+		j.Acknowledge()
+	}}.scenario()
+}
+
+// cancelsAfterRetry returns a saga that gives up only if its retry fails too, although the first attempt may
+// have taken effect.
+func cancelsAfterRetry(isFixed bool) Scenario {
+	consistent := Check("cancelled orders are refunded", func(t *CheckT, r *Result) {
+		for text, charges := range r.Messages.Effects("charge") {
+			keepsMoney := charges > 0 && r.Messages.Database["refunded/"+text] == ""
+			if keepsMoney && r.Messages.Database["failed/"+text] != "" {
+				t.Errorf("%s is cancelled but charged", text)
+			}
+		}
+	})
+	return handlerDesign{expect: []Expectation{ExactlyOnce("orders", "charge"), consistent}, handler: func(j *Job) {
+		if j.Get("failed/"+j.Text) == "" && tryChargeOnce(j, j.Text) != nil {
+			if j.Attempt < 2 {
+				return
+			}
+			saveMessage(j)
+		}
+		if isFixed && j.Get("failed/"+j.Text) != "" {
+			j.Set("refunded/"+j.Text, "yes")
+		}
+		j.Acknowledge()
+	}}.scenario()
+}
+
+func sharesSeenRow(isFixed bool) Scenario {
+	retry := func(j *Job) {
+		j.Work(50 * time.Millisecond)
+		if isFixed || j.Get("seen/"+j.Text) == "" {
+			j.EffectOnce("charge", j.Text)
+		}
+		j.Acknowledge()
+	}
+	return handlerDesign{next: retry, handler: func(j *Job) {
+		if tryChargeOnce(j, j.Text) != nil {
+			j.Publish("next", j.Text)
+		}
+		j.Set("seen/"+j.Text, "yes")
 		j.Acknowledge()
 	}}.scenario()
 }
@@ -249,7 +293,7 @@ func reportedScenarios() map[string]Scenario {
 
 func TestHandlerChild(t *testing.T) {
 	if s, found := reportedScenarios()[subprocess.Input()]; found {
-		s.Seeds, s.Protocols = 1, []Protocol{Raft}
+		s.Seeds, s.Protocols = 2, []Protocol{Raft} // the second failure of one seed may miss a shared row
 		Test(t, s)
 	}
 }
