@@ -123,7 +123,7 @@ func TestCaptionWarnsIfOutageAffectsOnlySomeClients(t *testing.T) {
 		warns   bool
 	}{
 		{"A+B+C:4ms", LongestGap, true},
-		{"A+B+C:4ms", Availability, true},
+		{"A+B+C:4ms", Availability, false}, // it excludes the waits of a partitioned client
 		{"A+B+C:4ms", Answered, false},
 		{"A+B+C/A:4ms", LongestGap, false},
 		{"A+B+C/C:4ms", LongestGap, false},

@@ -24,8 +24,8 @@ var (
 	// Throughput is the number of commands completed per second.
 	Throughput = study.Throughput
 	// Availability is the percentage of time that is not part of an outage. An outage is a period
-	// in which clients are waiting but receive no response. It must last at least 100 ms, and at
-	// least three times the 10th-percentile latency.
+	// of at least 100 ms in which no client can reach a working leader, or in which clients wait
+	// without any response. The value is NaN if the requests are too sparse to measure an outage.
 	Availability = study.Availability
 	// Answered is the percentage of requests that receive a response, not counting rejections.
 	Answered = study.Answered
@@ -86,8 +86,8 @@ var (
 func Percentile(percent float64) Measure { return study.Percentile(percent) }
 
 // AvailabilityWith is like [Availability], but sets the minimum length of an outage to
-// shortestOutage instead of 100 ms. With either metric, an outage must also last at least three
-// times the 10th-percentile latency, so that a slow network is not mistaken for downtime.
+// shortestOutage instead of 100 ms. With either metric, the minimum for a response gap rises on a
+// slow network, so that ordinary responses are not mistaken for downtime.
 func AvailabilityWith(shortestOutage time.Duration) Measure {
 	return study.AvailabilityWith(shortestOutage)
 }

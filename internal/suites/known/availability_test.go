@@ -3,6 +3,7 @@ package known
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -50,6 +51,34 @@ func TestOutage(t *testing.T) {
 		})
 	}
 }
+
+// At a low rate, some runs have no request before the outage, which must not erase their uptime.
+func TestPermanentOutage(t *testing.T) {
+	const start, maxFirstElection = 1.5, 2 * minElection
+	for _, rate := range []float64{1, 20} {
+		r := study(t, store(rate).with("faults=%s", fault(allDown, start, 0)), comparison.Study{Seeds: seedsFor(rate)}, comparison.Availability)
+		r.exactly(comparison.Availability, 100*(start-maxFirstElection)/(runLength-maxFirstElection), 100*(start-minElection)/(runLength-minElection))
+	}
+}
+
+// Some runs have no request before the crash, but every run loses its leader.
+func TestEveryFailoverHasRecoveryTime(t *testing.T) {
+	s := store(1).with("faults=%s", fault(leaderDown, 1, 3))
+	r := study(t, s, comparison.Study{Seeds: 12, Timeline: true}, comparison.Availability)
+	assert.Contains(t, r.String(), "12 of 12 runs")
+}
+
+func TestAdviceOnSparseRequestsCanBeFollowed(t *testing.T) {
+	s := store(1).withFault("slow-disk,target=all,perSync=2s")
+	options := comparison.Study{Seeds: 5}
+	assert.Contains(t, study(t, s, options, comparison.Availability).String(), "rate=100")
+	assert.Contains(t, unwrapped(study(t, s.with("measure-during=faults"), options, comparison.Availability)), "or measure a longer span")
+	options.Vary = comparison.Vary("rate", 1, 2)
+	varied := builtIn("steady").withConstantDelays().withFault("slow-disk,target=all,perSync=2s")
+	assert.Contains(t, unwrapped(study(t, varied, options, comparison.Availability)), "Use higher rates.")
+}
+
+func unwrapped(r result) string { return strings.Join(strings.Fields(r.String()), " ") }
 
 func TestOutageBeforeFirstElection(t *testing.T) {
 	for _, s := range []setup{store(20), closedLoop(), fastQueue(20)} {
