@@ -180,3 +180,11 @@ func TestLeaderlessComponents(t *testing.T) {
 		r.component(comparison.Leaderless, "unassigned", 0, 0)
 	}
 }
+
+// The only client gives up during the outage, thinks briefly, and then waits for the rest of the outage.
+func TestGapContinuesAfterClientGivesUp(t *testing.T) {
+	const length = 2.5 // exceeds the request timeout of 2 s
+	s := closedLoop().with("clients=1 faults=%s", fault(heldBack, onset, onset+length))
+	r := study(t, s, comparison.Study{Seeds: 3}, comparison.LongestGap)
+	r.exactly(comparison.LongestGap, 1000*(length-0.1), 1000*(length+retry))
+}
