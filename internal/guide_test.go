@@ -150,6 +150,8 @@ func TestGuideStatesQueueDefaults(t *testing.T) {
 		"Consumer.Parallel": fmt.Sprint(lab.Consumer{}.Parallel),
 		"scenario.Duration": seconds(s.Duration),
 		"scenario.Seeds":    fmt.Sprint(seedsTested(t, s)),
+
+		"scenario.NoAutomaticFaults": fmt.Sprint(s.NoAutomaticFaults),
 	}
 	for name, value := range map[string]any{
 		"DeadLetters": options.DeadLetters, "TTL": options.TTL, "MaxLength": options.MaxLength,

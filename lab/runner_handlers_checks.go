@@ -17,7 +17,7 @@ import (
 type checkOfQueue struct{ claim, queue string }
 
 // excusedMessages returns the messages that need no effects because of the search's faults.
-func (r *Result) excusedMessages() (excused []string) {
+func excusedMessages(r *Result) (excused []string) {
 	if r.handlers == nil || r.Messages == nil {
 		return nil
 	}
@@ -32,7 +32,7 @@ func (r *Result) excusedMessages() (excused []string) {
 // failsOnlyByRemoval reports whether a run's only failures are Checks that require every message to be
 // processed, and that fail only because of messages that need no effects.
 func (p *crashPointSearch) failsOnlyByRemoval(run *Result) bool {
-	if run.Failure.Judge != Expected || len(run.excusedMessages()) == 0 {
+	if run.Failure.Judge != Expected || len(excusedMessages(run)) == 0 {
 		return false
 	}
 	queue, body, found := run.handlers.ForcedRemoval()
@@ -74,7 +74,7 @@ func (p *crashPointSearch) simulateBypass(queue, body string, skipsDeadLetter bo
 // work. The credit must satisfy the Check in a run that merely removes the failing message, because correct
 // handlers may depend on that message: a reordering buffer, for example, holds back all later ones.
 func (p *crashPointSearch) noticesDrop(x checkedExpectation, run *Result) bool {
-	excused := run.excusedMessages()
+	excused := excusedMessages(run)
 	if x.Symptom != expect.MissingEffect || !p.failsWithCredit(x, run, excused) {
 		return false
 	}

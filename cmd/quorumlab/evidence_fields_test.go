@@ -89,6 +89,10 @@ func fieldProbes() map[string]fieldProbe {
 		"Protocols":       {value: []lab.Protocol{lab.Paxos}},
 		"Seeds":           {value: 8, skipFor: sweep},
 		"Set":             {value: map[string]string{"servers": "5"}},
+
+		// These fields need a handler, so every entry point must report them.
+		"NoAutomaticFaults": {value: true},
+		"Parked":            {value: func(lab.Remains) bool { return true }},
 	}
 }
 

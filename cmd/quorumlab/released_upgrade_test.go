@@ -42,21 +42,25 @@ func TestRollingUpgrade(t *testing.T) {
 	for _, number := range []string{"0.5", "0.6", "0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15"} {
 		t.Run(number, func(t *testing.T) {
 			testflags.OnlyExhaustive(t)
-			testRollingUpgrade(t, buildRelease(t, number), current)
+			testRollingUpgrade(t, buildRelease(t, number), 3, current)
 		})
 	}
-	t.Run("0.16", func(t *testing.T) { testRollingUpgrade(t, buildRelease(t, "0.16"), current) })
+	t.Run("0.16", func(t *testing.T) { testRollingUpgrade(t, buildRelease(t, "0.16"), 4, current) })
 }
 
-func testRollingUpgrade(t *testing.T, old, current string) {
+func testRollingUpgrade(t *testing.T, old string, oldFormat int, current string) {
 	for _, protocol := range []string{"raft", "paxos"} {
 		t.Run(protocol, func(t *testing.T) {
 			c := startUpgradedCluster(t, old, protocol)
-			c.checkIdentity(3)
+			c.checkIdentity(oldFormat)
 			c.lead(1)
 			writeContentsOf04(t, c.running[1])
-			c.replaceAll(old, current)
-			c.startByMistake(2, old, current)
+			c.replaceAll(old, oldFormat, current)
+			if oldFormat < currentFormat {
+				c.startByMistake(2, old, current)
+			} else {
+				c.replace(2, old) // a downgrade remains possible
+			}
 			require.Equal(t, c.kept, c.running[2].dial().bodies("kept"))
 			c.lead(1)
 			checkContentsOf04(t, c.running[1])
@@ -127,12 +131,12 @@ func (c *upgradedCluster) restartAll(program string) {
 // replaceAll replaces the servers one at a time, in an order that makes each release install a
 // snapshot from the other. It downgrades a server on the way, which must be possible until the last
 // server is upgraded.
-func (c *upgradedCluster) replaceAll(old, current string) {
+func (c *upgradedCluster) replaceAll(old string, oldFormat int, current string) {
 	c.replace(1, current) // the snapshot comes from an old server
 	c.replace(2, current)
 	c.replace(1, old) // the snapshot comes from an upgraded server
 	c.replace(3, current)
-	c.checkIdentity(3) // every server has run the current release, but not at the same time
+	c.checkIdentity(oldFormat) // every server has run the current release, but not at the same time
 	c.replace(1, current)
 	c.replace(1, current) // all servers are upgraded, and may use the new formats
 	c.checkIdentity(currentFormat)

@@ -53,8 +53,9 @@ func (g *Graph) CandidacyStart(elected Index) Index {
 // election timer is the timer that causes the run's first new candidacy.
 func (g *Graph) findCampaigns() {
 	type candidacy struct {
-		from  node.ID
-		label node.DiagramLabel
+		from node.ID
+		name string
+		term string // the other fields may change, as when a Paxos proposer learns more slots
 	}
 	var electionTimer NameID
 	firstSent := make(map[candidacy]Index)
@@ -74,7 +75,8 @@ func (g *Graph) findCampaigns() {
 			continue
 		}
 		settle(m.Cause - 1)
-		origin, key := g.Origin(m.Cause), candidacy{m.From, g.Label(m)}
+		origin, label := g.Origin(m.Cause), g.Label(m)
+		key := candidacy{m.From, label.Name, firstField(label)}
 		if _, known := firstSent[key]; !known {
 			firstSent[key] = origin
 		}
