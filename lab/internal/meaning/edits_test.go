@@ -113,7 +113,7 @@ func (noInvariants) Check(node.ID, node.Handler) error { return nil }
 func (noInvariants) CheckAll() error                   { return nil }
 
 // harmless contains a valid non-zero value for each Scenario field, except the fields that select
-// the system under test.
+// the system under test, and those that need a consumer with a handler.
 var harmless = lab.Scenario{
 	Name: "steady", Title: "title", Story: "story", Config: "config", DiagramFrom: second,
 	Servers: 5, Spares: 1, Roam: true, Seeds: 2,
@@ -138,7 +138,8 @@ var harmless = lab.Scenario{
 func fieldEdits(t *testing.T, s lab.Scenario) (all []edit) {
 	for field, value := range reflect.ValueOf(harmless).Fields() {
 		isLoad := field.Name == "Workload" || field.Name == "Clients"
-		if !field.IsExported() || slices.Contains([]string{"Vary", "Server", "Protocols", "WantViolation"}, field.Name) || isLoad && s.Workload.Driver != nil {
+		isExempt := slices.Contains([]string{"Vary", "Server", "Protocols", "WantViolation", "NoAutomaticFaults", "Parked"}, field.Name)
+		if !field.IsExported() || isExempt || isLoad && s.Workload.Driver != nil {
 			continue
 		}
 		require.False(t, value.IsZero(), "set the %s field in harmless", field.Name)
