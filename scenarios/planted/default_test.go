@@ -27,8 +27,9 @@ var invisible = regexp.MustCompile(`^(notice nothing|nothing|are served)\b`)
 var failedSubtest = regexp.MustCompile(`--- FAIL: TestOutside/\w+/(\w+/\d+|explore)`)
 
 // missedByDefault lists the bugs that affect clients, but that a default lab.Test finds only with the
-// protocols' invariants.
+// protocols' invariants or the narrow profile.
 var missedByDefault = []string{
+	"chunk-ends-every-term",
 	"refused-trial-promises",
 	"reports-of-an-earlier-configuration",
 	"sync-outlives-truncation",
