@@ -162,10 +162,12 @@ func TestHarmlessUntestedSeedsKeepVerdict(t *testing.T) {
 	testflags.OnlySlow(t)
 	down := millis(1000, 2000)
 	blip := sim.Schedule{sim.Crash{Span: millis(1000, 1100), Target: sim.Leader}}
+	hiccup := sim.Schedule{sim.Pause{Span: millis(1000, 1025), Target: sim.Leader}}
 	for name, s := range map[string]Scenario{
-		"small sample within its limit": randomCrash(down, nil, LatencyAtMost(millis(1000, 1500), 95, time.Second)),
-		"service catches up":            randomCrash(down, []Load{{Rate: 50}}, ThroughputAtLeast(down, 50)),
-		"outage after the span":         randomCrash(down, []Load{{Rate: 2}}, LatencyAtMost(millis(500, 1000), 100, 50*time.Millisecond)),
+		"small sample with a slow request": eitherSchedule(Scenario{Clients: []Load{{Rate: 150}}}, nil, hiccup,
+			LatencyAtMost(millis(1000, 1500), 95, 20*time.Millisecond)),
+		"service catches up":    randomCrash(down, []Load{{Rate: 50}}, ThroughputAtLeast(down, 50)),
+		"outage after the span": randomCrash(down, []Load{{Rate: 2}}, LatencyAtMost(millis(500, 1000), 100, 50*time.Millisecond)),
 		"seed without a partition": eitherSchedule(Scenario{}, sim.Schedule{sim.Partition{Span: down, Side: "S1"}}, nil,
 			LeaderCount(millis(1800, 2000), sim.Minority, 0)),
 		"queue catches up": eitherSchedule(busyQueue(mq.QueueOptions{}, 20), blip, blip, ThroughputAtLeast(millis(1000, 3000), 20)),
@@ -180,6 +182,14 @@ func TestHarmlessUntestedSeedsKeepVerdict(t *testing.T) {
 			assert.Zero(t, x.Failing)
 		})
 	}
+}
+
+func TestSmallSampleWithinItsLimitIsTestedInEverySeed(t *testing.T) {
+	testflags.OnlySlow(t)
+	s := randomCrash(millis(1000, 2000), nil, LatencyAtMost(millis(1000, 1500), 95, time.Second))
+	x, violation := combineSeeds(t, s)
+	require.Empty(t, violation)
+	assert.EqualValues(t, s.Seeds, x.Met)
 }
 
 func TestFollowersWithoutLeaderAreDecidedIfAllMembersQualify(t *testing.T) {

@@ -44,8 +44,12 @@ func TestProducerDoesNotWaitForConsumerThatFaultHoldsBack(t *testing.T) {
 }
 
 func TestProducerWaitsForConsumerWithSlowLink(t *testing.T) {
-	slow := sim.Filter{Span: sim.Between(0, time.Second), From: "C2", To: sim.All, Delay: sim.Constant(100 * time.Millisecond)}
-	healthy, r := lab.Run(boundedQueue(), lab.Raft, 1), lab.Run(boundedQueue(slow), lab.Raft, 1)
-	requirePass(t, r)
-	assert.Greater(t, r.Messages.Messages[0].Made, healthy.Messages.Messages[0].Made+100*time.Millisecond)
+	const delay = 500 * time.Millisecond // longer than the first election, which would otherwise hide the wait
+	slow := sim.Filter{Span: sim.Between(0, time.Second), From: "C2", To: sim.All, Delay: sim.Constant(delay)}
+	for seed := range uint64(3) {
+		healthy, r := lab.Run(boundedQueue(), lab.Raft, seed+1), lab.Run(boundedQueue(slow), lab.Raft, seed+1)
+		requirePass(t, r)
+		assert.Less(t, healthy.Messages.Messages[0].Made, delay)
+		assert.Greater(t, r.Messages.Messages[0].Made, delay)
+	}
 }
