@@ -21,8 +21,12 @@ import (
 type handlerBug struct {
 	// scenario returns a scenario with the wrong handler, or with its correction.
 	scenario func(isFixed bool) Scenario
-	want     string // a regular expression for the violation
+	want     string // a regular expression for the report
 }
+
+// handlerBugSeeds is the number of seeds that must reveal each bug. One is too few for a row that only
+// some messages share, because the later messages of a seed may all use other rows.
+const handlerBugSeeds = 2
 
 var handlerBugs = map[string]handlerBug{
 	"claim released after a timeout": {releasesClaim, `(?s)produced it 2 times \(a call that times out.*an injected timeout`},
@@ -267,9 +271,15 @@ func TestAutomaticFaultsSeparateBugsFromCorrections(t *testing.T) {
 	for name, bug := range handlerBugs {
 		t.Run(name, func(t *testing.T) {
 			require.Equal(t, linearizability.VerdictOK, Run(bug.scenario(false), Raft, 1).Verdict, "without automatic faults")
-			assert.Regexp(t, bug.want, runWithCrashPoints(bug.scenario(false)).Violation)
-			fixed := runWithCrashPoints(bug.scenario(true))
-			assert.Equal(t, linearizability.VerdictOK, fixed.Verdict, "%s %v", fixed.Violation, fixed.Err)
+			var reports string
+			for seed := uint64(1); seed <= handlerBugSeeds; seed++ {
+				if wrong := new(handlerWatch).simulateSeed(bug.scenario(false), Raft, seed, nil); wrong.Violation != "" {
+					reports += wrong.Violation + wrong.Account()
+				}
+				fixed := new(handlerWatch).simulateSeed(bug.scenario(true), Raft, seed, nil)
+				assert.Equal(t, linearizability.VerdictOK, fixed.Verdict, "%s %v", fixed.Violation, fixed.Err)
+			}
+			assert.Regexp(t, bug.want, reports)
 		})
 	}
 }
@@ -293,7 +303,7 @@ func reportedScenarios() map[string]Scenario {
 
 func TestHandlerChild(t *testing.T) {
 	if s, found := reportedScenarios()[subprocess.Input()]; found {
-		s.Seeds, s.Protocols = 2, []Protocol{Raft} // the second failure of one seed may miss a shared row
+		s.Seeds, s.Protocols = handlerBugSeeds, []Protocol{Raft}
 		Test(t, s)
 	}
 }
