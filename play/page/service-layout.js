@@ -106,14 +106,14 @@
 
   /** Returns the way from one box to another, or nothing. The way of a router begins at one of its lines.
    * @type {(layout: ServiceLayout, from: string, to: string, line?: number) => ServicePoint[]} */
-  play.servicePath = function path(layout, from, to, line = -1) {
+  play.servicePath = (layout, from, to, line = -1) => {
     const a = layout.frames.get(from), b = layout.frames.get(to);
     if (!a || !b || a === b) return [];
     if (a.x === b.x && (!layout.down || a.box.parent || !a.last || !b.first) && tier(layout, a) === tier(layout, b)) { // a detour on the right
       const x = a.x + a.w, low = (/** @type {ServiceFrame} */ f) => f.y + f.h - 14;
       return curve([x, low(a)], [x + 26, low(a)], [x + 26, low(b)], [x, low(b)]);
     }
-    if (tier(layout, a) > tier(layout, b)) return path(layout, to, from).reverse();
+    if (tier(layout, a) > tier(layout, b)) return play.servicePath(layout, to, from).reverse();
     if (!layout.down) {
       const y = line < 0 ? a.y + a.h / 2 : a.y + a.head + (line + 0.5) * sizes.binding, middle = (a.x + a.w + b.x) / 2;
       return curve([a.x + a.w, y], [middle, y], [middle, b.y + b.h / 2], [b.x, b.y + b.h / 2]);
