@@ -67,9 +67,6 @@ func (c Cluster) build(t *testing.T) (built *testBinary, assertions []assertion,
 			return nil, nil, err
 		}
 		assertions = append(assertions, one.assertions...)
-		if one.oldTimers && !slices.Contains(built.oldTimers, v.pkg) {
-			built.oldTimers = append(built.oldTimers, v.pkg)
-		}
 	}
 	built.path, err = once("test", func() (string, error) { return b.test(ctx) })
 	return built, assertions, err
@@ -132,7 +129,7 @@ func needsLinux(system string) error {
 
 // dockerCommand runs the tests in a Linux container. It keeps Go's caches in volumes, because the
 // first build takes minutes.
-const dockerCommand = `docker run --rm -v "$PWD:$PWD" -w "$PWD" -v go-modules:/go -v go-cache:/root/.cache golang:1.26 go test ./...`
+const dockerCommand = `docker run --rm -v "$PWD:$PWD" -w "$PWD" -v go-modules:/go -v go-cache:/root/.cache golang:1.27 go test ./...`
 
 // run runs a go subcommand and returns its standard output.
 func (b builder) run(ctx context.Context, verb string, arguments ...string) (string, error) {

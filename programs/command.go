@@ -37,7 +37,6 @@ exec "$@"
 type builtCommand struct {
 	path       string
 	assertions []assertion // assertions that some run must reach
-	oldTimers  bool        // outside the simulator, the binary would use Go 1.22's asynchronous timer channels
 }
 
 // listedPackage is the output of "go list -json" for a package.
@@ -92,11 +91,6 @@ func (b builder) command(ctx context.Context, pkg string) (built builtCommand, e
 	if built.assertions, err = b.assertions(ctx, p.ImportPath); err != nil {
 		return built, err
 	}
-	settings, err := b.run(ctx, "version", "-m", built.path)
-	if err != nil {
-		return built, err
-	}
-	built.oldTimers = strings.Contains(settings, "asynctimerchan=1")
 	return built, markUsed(built.path)
 }
 

@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -42,7 +41,6 @@ func TestCorrectCommandProgramsPass(t *testing.T) {
 		out, passed := commands(t, pattern, append(flags, "-test.v")...)
 		assert.True(t, passed, out)
 		assert.NotContains(t, out, "share package variables")
-		assert.NotContains(t, out, "asynctimerchan")
 	}
 	check(t, "TestGraceful|TestUpgrade|TestKilledOnly|TestArgs", "-seed", "3", "-seeds", "1") // omits TestTwoPrograms, which TestLogsAreReproducible runs
 	t.Run("all seeds", func(t *testing.T) {
@@ -61,8 +59,6 @@ func TestOtherModuleKeepsItsGoVersion(t *testing.T) {
 	t.Setenv("WANTED", string(plain))
 	out, passed := commands(t, "TestOtherModule")
 	assert.True(t, passed, out)
-	hasOldTimers := strings.HasPrefix(runtime.Version(), "go1.26")
-	assert.Equal(t, hasOldTimers, strings.Contains(out, "virtual time requires asynctimerchan=0"), out)
 }
 
 func TestGarbageCollectionIsDeterministic(t *testing.T) {

@@ -102,8 +102,7 @@
 //
 // # Building and debugging
 //
-// A [Command] keeps the GODEBUG defaults of its go.mod, except that virtual time requires
-// asynctimerchan=0. The test prints a note if this overrides the module's default.
+// A [Command] keeps the GODEBUG defaults of its go.mod.
 //
 // The -gcflags flag is passed on to the build, but disabling optimisations may change the run that
 // a seed produces. Memory addresses in logs are shown as 0x…, because they differ between runs.

@@ -37,13 +37,13 @@ func TestOverlay(t *testing.T) {
 func TestOverlayRejectsUnknownGoRelease(t *testing.T) {
 	g, err := toolchain.Installed()
 	require.NoError(t, err)
-	for version, known := range map[string]bool{"go1.27rc1": true, "go1.26.8 X:nodwarf5": true, "go1.25.3": false, "devel go1.270-abc": false, "": false} {
+	for version, known := range map[string]bool{"go1.27rc1": true, "go1.27.5 X:nodwarf5": true, "go1.26.8": false, "devel go1.270-abc": false, "": false} {
 		g.Version = version
 		_, err := g.Overlay(t.TempDir())
 		if known {
 			assert.NoError(t, err)
 		} else {
-			assert.ErrorContains(t, err, "supports Go 1.26 and 1.27, but the go command is "+version+". In bash or zsh, prefix your command with GOTOOLCHAIN=go1.27")
+			assert.ErrorContains(t, err, "supports Go 1.27, but the go command is "+version+". In bash or zsh, prefix your command with GOTOOLCHAIN=go1.27")
 		}
 	}
 }

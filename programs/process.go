@@ -40,8 +40,6 @@ type testBinary struct {
 	cluster Cluster
 	options options
 
-	oldTimers []string // command packages that normally use Go 1.22 timers; see builtCommand
-
 	pairs
 	started atomic.Int64 // number of processes started, excluding the initial fault-free run
 	stuck   atomic.Bool  // some run of this test has got stuck
@@ -138,7 +136,7 @@ func (p *process) start(b *testBinary, r lab.Replay, first bool) (err error) {
 // environment lists the only environment variables that programs inherit. The test function also
 // sees the user's real environment, because it may read variables before it calls Test.
 var environment = []string{
-	"GOMAXPROCS=1", "GOGC=off", "GODEBUG=multipathtcp=0,invalidptr=0,asynctimerchan=0", "GOTRACEBACK=single", "TZ=UTC", "LANG=C",
+	"GOMAXPROCS=1", "GOGC=off", "GODEBUG=multipathtcp=0,invalidptr=0", "GOTRACEBACK=single", "TZ=UTC", "LANG=C",
 	"HOME=/nonexistent", "TMPDIR=" + processDir, "PATH=/usr/bin:/bin",
 }
 

@@ -30,7 +30,7 @@ step_slow-figures() {
 # Part of slow: the tests of the graders and of the tools for existing programs pass.
 step_slow-programs() {
 	[ "$slow_checks" != all ] || need qemu-aarch64 qemu-user
-	slow_tests ./programs ./programs/maelstrom ./internal/tools/... ./internal/grading ./docs/exercises/...
+	slow_tests ./programs ./programs/maelstrom ./internal/tools/... ./internal/testing/testflags ./internal/grading ./docs/exercises/...
 }
 
 # All pages work in a browser.
@@ -56,14 +56,14 @@ step_watermill() {
 	go -C internal/suites/clients test -vet=off -count 1 -parallel 16 -run Watermill
 }
 
-# The README's two commands pass for an ordinary user with the newest Go, in a copy without .git whose path contains a space.
+# The README's two commands pass for an ordinary user, in a copy without .git whose path contains a space.
 step_new-user() {
 	home=$(mktemp -d) # another user cannot enter $work
 	trap 'chmod -R u+w "$home"; rm -rf "$home"' EXIT
 	copy="$home/my projects/quorumlab"
 	mkdir -p "$copy"
 	git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -xC "$copy"
-	copy_go $newest_go "$home/toolchain"
+	cp -rL "$(go env GOROOT)" "$home/toolchain" # the user may be unable to read the original
 
 	# The user has empty caches and Go's default settings, and inherits only the network configuration.
 	as_user=(env -i "HOME=$home" "PATH=$home/toolchain/bin:/usr/bin:/bin" "GOPROXY=$(go env GOPROXY)" "GOSUMDB=$(go env GOSUMDB)")
@@ -157,20 +157,18 @@ step_rabbitmq() {
 # Kafka's client libraries work while servers are killed.
 step_kafka-clients() {
 	need kcat kcat
-	need npm nodejs npm
 	/usr/bin/python3 -c 'import confluent_kafka' 2>/dev/null || need confluent-kafka python3-confluent-kafka
-	npm install --prefix "$work" --no-audit --no-fund --ignore-scripts --loglevel=error kafkajs@2.2.4 @platformatic/kafka@2.15.0
-	micromamba create -qy -p "$work/conda" -c conda-forge kafka-python=2.3.0 'nodejs>=24.6'
+	npm install --prefix "$work" --no-audit --no-fund --ignore-scripts --loglevel=error kafkajs@2.2.4 @platformatic/kafka@2.20.0
+	micromamba create -qy -p "$work/conda" -c conda-forge kafka-python=2.3.0
 	quorumlab list >/dev/null # builds it
 	export QUORUMLAB_SLOW=1 NODE_PATH=$work/node_modules
 	go -C internal/suites/clients test -vet=off -count 1 -skip 'EachVersion|Watermill' -bench Speed -benchtime 1x \
-		-quorumlab "$temporary/quorumlab" -new-python "$work/conda/bin/python" -new-node "$work/conda/bin/node"
+		-quorumlab "$temporary/quorumlab" -new-python "$work/conda/bin/python"
 	go -C internal/suites/clients test -vet=off -modfile old.mod -count 1 -run EachVersion -quorumlab "$temporary/quorumlab"
 }
 
 # The commands for Maelstrom's nodes in the docs work.
 step_maelstrom() {
-	need node nodejs
 	need python3 python3
 	nodes=programs/maelstrom/testdata
 	quorumlab maelstrom test --out "$work" -w g-counter --bin $nodes/counter.js --time-limit 10

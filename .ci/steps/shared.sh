@@ -1,8 +1,5 @@
 # The functions that steps can call.
 
-# The newest Go release, which the go command downloads.
-newest_go=go1.27.3
-
 fail() { # MESSAGE
 	echo "$1" >&2
 	exit 1
@@ -13,14 +10,6 @@ need() { # PROGRAM PACKAGE...
 	command -v "$1" >/dev/null && return
 	apt-get update -q
 	apt-get install -qy "${@:2}"
-}
-
-# Copies a Go installation to a new, writable directory.
-copy_go() { # TOOLCHAIN DIRECTORY
-	local root
-	root=$(GOTOOLCHAIN=$1 go env GOROOT)
-	cp -rL "$root" "$2"
-	chmod -R u+w "$2"
 }
 
 # Runs the command, which is built once for all steps.

@@ -23,7 +23,7 @@ jobs:
     # Debian, as root, because the steps install Chromium and Mosquitto with apt-get. The drills need
     # the privileges for FUSE and network namespaces.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init --privileged
     steps:
       - uses: actions/checkout@v7
@@ -39,7 +39,7 @@ jobs:
           restore-keys: go-${{ inputs.arguments }}-${{ github.workflow }}-
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 26
       - run: apt-get update -q && apt-get install -qy bzip2 fuse3 iproute2 python3
       - uses: mamba-org/setup-micromamba@v2 # for actionlint, RabbitMQ and the Kafka clients
         with:

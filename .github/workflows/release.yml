@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-go@v7
         with:
-          go-version: "1.26" # its newest patch, which go.mod doesn't name
+          go-version: "1.27" # its newest patch, which go.mod doesn't name
           check-latest: true
       - run: bash .ci/run archive # again, with the toolchain that builds the published archives
       - name: Build for Linux, macOS and Windows, with checksums

@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -210,25 +209,18 @@ func withSuggestions(err error, word string, known []string, c *cobra.Command) e
 	return fmt.Errorf("%w; see %s --help", err, c.CommandPath())
 }
 
-var (
-	badValue = regexp.MustCompile(`^invalid argument (".*") for "(?:-., )?(--\S+)" flag: (.*)$`)
-	// valueHints maps the prefix of a parse error to a description of the valid values.
-	valueHints = map[string]string{
-		"strconv.ParseInt":   "want an integer",
-		"strconv.ParseUint":  "want a non-negative integer",
-		"strconv.ParseFloat": "want a number",
-		"strconv.ParseBool":  "want true or false",
-		"time":               "want a duration such as 1.5s or 20ms",
-	}
-)
+var badValue = regexp.MustCompile(`^invalid argument (".*") for "(?:-., )?(--\S+)" flag: (.*)$`)
 
-// explainFlagError rewrites pflag's "invalid argument" error to describe the expected value. Other
-// errors are returned unchanged.
+// explainFlagError rewrites pflag's "invalid argument" error in the form of our other errors, which
+// start with the flag. Other errors are returned unchanged.
 func explainFlagError(err error) error {
 	m := badValue.FindStringSubmatch(err.Error())
 	if m == nil {
 		return err
 	}
-	by, _, _ := strings.Cut(m[3], ": ")
-	return fmt.Errorf("%s: invalid value %s; %s", m[2], m[1], cmp.Or(valueHints[by], m[3]))
+	hint := m[3]
+	if wanted, found := strings.CutPrefix(hint, "must be "); found {
+		hint = "want " + wanted
+	}
+	return fmt.Errorf("%s: invalid value %s; %s", m[2], m[1], hint)
 }

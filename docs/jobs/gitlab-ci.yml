@@ -1,6 +1,6 @@
 # Runs a sweep as four parallel jobs, and merges their results.
 default:
-  image: golang:1.26
+  image: golang:1.27
 
 sweep:
   parallel: 4

@@ -2,7 +2,7 @@
 # docs/reference/sweeps.md explains it. Include this file from .gitlab-ci.yml and add a schedule under Build,
 # Pipeline schedules.
 .nightly:
-  image: golang:1.26
+  image: golang:1.27
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
 

@@ -1,6 +1,6 @@
 module quorumlab/examples/buntdb
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/tidwall/buntdb v1.2.0
@@ -18,8 +18,8 @@ require (
 	github.com/tidwall/pretty v1.2.0 // indirect
 	github.com/tidwall/rtred v0.1.2 // indirect
 	github.com/tidwall/tinyqueue v0.1.1 // indirect
-	golang.org/x/sys v0.49.0 // indirect
-	golang.org/x/text v0.42.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )
 
 replace quorumlab => ../..

@@ -23,7 +23,6 @@ var (
 	program   = flag.String("quorumlab", "", "the command; by default, it is built")
 	python    = flag.String("python", "/usr/bin/python3", "a Python with confluent-kafka")
 	newPython = flag.String("new-python", "python3", "a Python with kafka-python 2.3")
-	newNode   = flag.String("new-node", "node", "Node.js 22 or later, for @platformatic/kafka")
 	protocol  = flag.String("protocol", "raft", "raft or paxos")
 )
 

@@ -77,7 +77,7 @@ func TestPythonAndNodeAdminClients(t *testing.T) {
 	address := newCluster(t).addresses[0]
 	for _, c := range []struct{ interpreter, option, probe, script string }{
 		{*newPython, "-c", "import kafka", "testdata/kafka_python.py"},
-		{*newNode, "-e", "require('@platformatic/kafka')", "testdata/platformatic.cjs"},
+		{"node", "-e", "require('@platformatic/kafka')", "testdata/platformatic.cjs"},
 	} {
 		t.Run(c.script, func(t *testing.T) {
 			need(t, c.interpreter, c.option, c.probe)

@@ -30,8 +30,7 @@ func ArtifactRoot(dirs ...string) (root string, ok bool) {
 		root, err := filepath.Abs(filepath.Join(valueOf("test.outputdir"), "_artifacts"))
 		return root, err == nil
 	}
-	// Search upwards for _artifacts, because Go 1.27 inserts directories for the package and the
-	// test, whereas Go 1.26 does not.
+	// Search upwards for _artifacts, because go test inserts directories for the package and the test.
 	root = dirs[0]
 	for filepath.Base(root) != "_artifacts" {
 		if root == filepath.Dir(root) {

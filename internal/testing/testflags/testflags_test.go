@@ -71,7 +71,7 @@ func TestChosenSeeds(t *testing.T) {
 	}
 }
 
-// NeverCache relies on internals of the go command, so the newest-go step runs this test too.
+// NeverCache relies on internals of the go command, which a new Go release may change.
 func TestNeverCache(t *testing.T) {
 	testflags.OnlySlow(t)
 	testflags.NeverCache()

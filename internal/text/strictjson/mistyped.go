@@ -13,8 +13,8 @@ import (
 // into t, or nil if there is no such value. The error's Field is the path of that value, without
 // array indexes.
 //
-// Call it after json.Unmarshal has failed. Since Go 1.27, that function does not add the path to an
-// error from an UnmarshalJSON method.
+// Call it after json.Unmarshal has failed, because that function does not add the path to an error
+// from an UnmarshalJSON method.
 func (v Value) FindMistyped(t reflect.Type) *json.UnmarshalTypeError {
 	switch {
 	case t.Kind() == reflect.Pointer && !v.IsNull():

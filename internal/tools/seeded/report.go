@@ -109,10 +109,6 @@ func (s *sweep) report(ctx context.Context) (*Report, error) {
 			result.Notes = append(result.Notes, fmt.Sprintf("cannot compare with earlier runs: %v", err))
 		}
 		r.Tests = append(r.Tests, result)
-		if t.oldTimers {
-			r.Notes = []string{"Timers behave as in Go 1.23, although your go.mod specifies an older version. " +
-				"These runs therefore cannot find bugs in which a timer's channel holds a stale value after Stop or Reset."}
-		}
 	}
 	if len(s.tallies) > 0 && s.tallies[0].goNote != "" {
 		r.Notes = append(r.Notes, s.tallies[0].goNote)

@@ -135,7 +135,7 @@ func (t *test) command(ctx context.Context) *exec.Cmd {
 		// tests that are never idle.
 		"GOGC=off", "GOMEMLIMIT=2GiB",
 		// the simulated kernel stores integers in pointer variables
-		"GODEBUG="+os.Getenv("GODEBUG")+",asynctimerchan=0,invalidptr=0",
+		"GODEBUG="+os.Getenv("GODEBUG")+",invalidptr=0",
 		"GORACE=atexit_sleep_ms=0 "+os.Getenv("GORACE"),
 	)
 	c.WaitDelay = 5 * time.Second

@@ -38,22 +38,17 @@ func TestGoToolchainSelection(t *testing.T) {
 	)
 	type choice struct{ installed, behaviour, goLine, root, text string }
 	choices := []choice{
-		{"go1.26.5", offline, "1.26.0", "/installed", "^$"},
-		{"go1.26.8", offline, "1.15", "/installed", "^$"},
-		{"go1.26.8 X:nodwarf5", offline, "1.26.8", "/installed", "^$"},
+		{"go1.27.0", offline, "1.27.0", "/installed", "^$"},
+		{"go1.27.5", offline, "1.15", "/installed", "^$"},
+		{"go1.27.5 X:nodwarf5", offline, "1.27.5", "/installed", "^$"},
 		{"go1.27.9", offline, "1.27.9", "/installed", "^$"},
-		{"go1.25.10", switches, "", "/downloaded", "use go1.27.*the go command is go1.25.10"},
+		{"go1.26.8", switches, "", "/downloaded", "use go1.27.*the go command is go1.26.8"},
 		{"go1.99.0", switches, "1.22", "/downloaded", "use go1.27.*the go command is go1.99.0"},
-		{"go1.26.8", switches, "1.27", "/downloaded", "go.mod requires Go 1.27"},
-		{"go1.99.0", switches, "1.99.0", "", "run: go mod edit -go 1.26"},
+		{"go1.27.0", switches, "1.27.1", "/downloaded", "go.mod requires Go 1.27.1"},
+		{"go1.99.0", switches, "1.99.0", "", "run: go mod edit -go 1.27"},
 		{"go1.25.10", offline, "", "", "no such host\nInstall go1.27"},
 		{"go1.18.1", ignores, "", "", "ignores GOTOOLCHAIN\nInstall go1.27"},
 		{"", ignores, "", "", "older than go1.16.*\nInstall go1.27"},
-	}
-	if runtime.GOOS == "linux" {
-		choices = append(choices,
-			choice{"go1.26.0", switches, "1.26.0", "/downloaded", "requires Go 1.26.5 or later"},
-			choice{"go1.26.4", offline, "", "", "requires Go 1.26.5 or later.*\nInstall go1.27"})
 	}
 	for _, c := range choices {
 		t.Setenv("PATH", dirWith(t, map[string]string{"go": fmt.Sprintf(script, c.behaviour, c.installed)}))
@@ -79,9 +74,9 @@ func TestNewestGoDirectiveAmongModules(t *testing.T) {
 	assert.Empty(t, newestGoLine([]string{"none"}))
 }
 
-// The real go command must switch to the toolchain that the module requires, unless it is already that version.
-func TestModuleRequiringNewerGo(t *testing.T) {
-	testflags.OnlyExhaustive(t) // downloads a Go toolchain
+// The real go command must switch to a supported toolchain if an older release is selected.
+func TestOlderGoIsReplaced(t *testing.T) {
+	testflags.OnlyExhaustive(t) // downloads Go toolchains
 	const source = `package raft
 import ("runtime"; "strings"; "testing")
 func TestRelease(t *testing.T) {
@@ -89,9 +84,10 @@ func TestRelease(t *testing.T) {
 		t.Fatal(runtime.Version())
 	}
 }`
+	t.Setenv("GOTOOLCHAIN", "go1.26.8")
 	o := options(t)
 	o.Seeds = 1
-	o.Packages = []string{dirWith(t, map[string]string{"go.mod": "module raft\ngo 1.27\n", "raft_test.go": source})}
+	o.Packages = []string{dirWith(t, map[string]string{"go.mod": "module raft\ngo 1.26\n", "raft_test.go": source})}
 	results(t, o, VerdictOK)
 }
 

@@ -12,9 +12,6 @@
 //	overlay, _ := g.Overlay(cache)
 //	g.Command(ctx, "build", "-overlay", overlay, "-tags", toolchain.Tag).Run()
 //
-// A bubble requires GODEBUG=asynctimerchan=0. In Go 1.26, this is not the default for modules whose
-// go directive is older than 1.23.
-//
 // See changes.go for the name and purpose of each patch. [Go.Overlay] returns an error for an
 // unsupported Go release. If a patch no longer applies to that release, the error also names the
 // patch.

@@ -6,22 +6,13 @@ import (
 	"fmt"
 	"go/version"
 	"regexp"
-	"runtime"
-	"slices"
-	"strings"
 )
 
-// releases lists the supported Go releases, oldest first. The .ci/run script tests the overlay with
-// each of them.
-var releases = []string{"1.26", "1.27"}
+// release is the Go release for which the overlay is written.
+const release = "1.27"
 
-// fallbackVersion is the toolchain to use if the installed Go is unsuitable. It belongs to the
-// newest supported release, so that it can build as many modules as possible.
-const fallbackVersion = "go1.27.3"
-
-// minLinuxVersion is the first Go version in which an overlay can add a package to the standard
-// library. On Linux, "quorumlab test" needs this feature to add its simulated kernel.
-const minLinuxVersion = "1.26.5"
+// fallbackVersion is the toolchain to use if the installed Go is unsuitable.
+const fallbackVersion = "go1.27.5"
 
 // Supported returns a toolchain that the overlay supports and that can build a module with the
 // given go directive, such as "1.22". It prefers the [Installed] toolchain. Otherwise it selects a
@@ -45,14 +36,12 @@ func Supported(ctx context.Context, goLine string) (g Go, note string, err error
 		reason = installed.describeUnsupported()
 	case !installed.accepts(goLine):
 		reason = fmt.Sprintf("your go.mod requires Go %s, but the go command is %s", goLine, installed.Version)
-	case runtime.GOOS == "linux" && !installed.accepts(minLinuxVersion):
-		reason = fmt.Sprintf("on Linux, Quorumlab requires Go %s or later, but the go command is %s", minLinuxVersion, installed.Version)
 	default:
 		return installed, "", nil
 	}
 	if !(Go{Version: fallbackVersion}).accepts(goLine) {
 		return Go{}, "", fmt.Errorf("your go.mod requires Go %s, but this version of Quorumlab would use %s. In your module, run: go mod edit -go %s -toolchain none",
-			goLine, fallbackVersion, releases[0])
+			goLine, fallbackVersion, release)
 	}
 	g, err = fetchFallback(ctx)
 	if err != nil {
@@ -74,7 +63,7 @@ func fetchFallback(ctx context.Context) (Go, error) {
 	return g, err
 }
 
-// versionNumber matches the version number in strings such as "go1.26.8", "go1.27rc1" and "go1.26.8
+// versionNumber matches the version number in strings such as "go1.27.5", "go1.27rc1" and "go1.27.5
 // X:nodwarf5".
 var versionNumber = regexp.MustCompile(`go\d+\.\d+(\.\d+|rc\d+)?`)
 
@@ -87,13 +76,10 @@ func (g Go) accepts(goLine string) bool { return version.Compare(g.number(), "go
 
 // isSupported reports whether the overlay has been tested with this Go release. An untested release
 // may have new sources of nondeterminism, even if all the patches apply cleanly.
-func (g Go) isSupported() bool {
-	release := strings.TrimPrefix(version.Lang(g.number()), "go")
-	return slices.Contains(releases, release)
-}
+func (g Go) isSupported() bool { return version.Lang(g.number()) == "go"+release }
 
 func (g Go) describeUnsupported() string {
-	return fmt.Sprintf("this version of Quorumlab supports Go %s, but the go command is %s", strings.Join(releases, " and "), g.Version)
+	return fmt.Sprintf("this version of Quorumlab supports Go %s, but the go command is %s", release, g.Version)
 }
 
 func (g Go) checkRelease() error {
