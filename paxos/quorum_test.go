@@ -83,8 +83,7 @@ func TestInvariantsDetectDisjointQuorums(t *testing.T) {
 		c.addClient(0, 1000, 1)
 		c.addClient(0, 1000, 3)
 		c.Inject(sim.Schedule{sim.Partition{Span: sim.Between(seconds, 3*seconds), Side: "S1+S2"}})
-		var violation *node.Violation
-		if errors.As(c.Run(6*seconds), &violation) {
+		if violation, ok := errors.AsType[*node.Violation](c.Run(6 * seconds)); ok {
 			caught[violation.Invariant]++
 		}
 	}

@@ -394,8 +394,7 @@ func decodeField(m strictjson.Member, into any) error {
 		return errors.New("null is not allowed here")
 	}
 	err := json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", m.Name, m.Value.Text), into)
-	var mistyped *json.UnmarshalTypeError
-	if errors.As(err, &mistyped) {
+	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return fmt.Errorf("a JSON %s is not allowed here; want %s", mistyped.Value, strictjson.Wanted(mistyped.Type))
 	}
 	return err

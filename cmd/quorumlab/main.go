@@ -115,8 +115,7 @@ Set NO_COLOR=1 to disable colours.`,
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		var flags []string
 		c.Flags().VisitAll(func(f *pflag.Flag) { flags = append(flags, "--"+f.Name) })
-		var missing *pflag.NotExistError
-		if errors.As(err, &missing) {
+		if missing, ok := errors.AsType[*pflag.NotExistError](err); ok {
 			// single-hyphen flag, as accepted by go test
 			if name, _, _ := strings.Cut(missing.GetSpecifiedShortnames(), "="); c.Flags().Lookup(name) != nil {
 				return fmt.Errorf("-%s: use --%[1]s, with two hyphens", name)

@@ -148,8 +148,7 @@ func checkPoints(rows []row) (err error) {
 }
 
 func csvError(err error, before int) error {
-	var parse *csv.ParseError
-	if errors.As(err, &parse) {
+	if parse, ok := errors.AsType[*csv.ParseError](err); ok {
 		return userfile.Errorf(before+parse.Line, "%w", parse.Err)
 	}
 	return err
