@@ -25,21 +25,22 @@ func BenchmarkPlayer(b *testing.B) {
 	defer server.Close()
 	for range b.N {
 		ctx, cancel := chromedp.NewContext(browser)
-		evaluate := func(script string) (result float64) {
-			if err := chromedp.Run(ctx, chromedp.Evaluate("(async () => {"+script+"})()", &result, awaited)); err != nil {
+		evaluate := func(script string) float64 {
+			result, err := chromedp.Run(ctx, chromedp.Evaluate[float64]("(async () => {"+script+"})()", chromedp.EvalAwaitPromise))
+			if err != nil {
 				b.Fatal(err)
 			}
 			return result
 		}
-		stopwatch := chromedp.ActionFunc(func(ctx context.Context) error {
-			_, err := page.AddScriptToEvaluateOnNewDocument(stopwatchScript).Do(ctx)
-			return err
-		})
-		if err := chromedp.Run(ctx, chromedp.Navigate("about:blank"), stopwatch); err != nil {
+		if err := chromedp.Do(ctx, chromedp.Navigate("about:blank")); err != nil {
+			b.Fatal(err)
+		}
+		stopwatch := page.AddScriptToEvaluateOnNewDocumentParams{Source: stopwatchScript}
+		if _, err := chromedp.Call(ctx, page.AddScriptToEvaluateOnNewDocument, stopwatch); err != nil {
 			b.Fatal(err)
 		}
 		begun := pageTime(b, ctx)
-		if err := chromedp.Run(ctx, chromedp.Navigate(server.URL+"/#leader-crash/raft/7?v=6"), poll(`window.interactive`)); err != nil {
+		if err := chromedp.Do(ctx, chromedp.Navigate(server.URL+"/#leader-crash/raft/7?v=6"), poll(`window.interactive`)); err != nil {
 			b.Fatal(err)
 		}
 		b.ReportMetric(1000*(pageTime(b, ctx)-begun), "loading-cpu-ms")
@@ -76,11 +77,11 @@ const stopwatchScript = `requestAnimationFrame(function frame() {
 
 // pageTime returns the total CPU time, in seconds, that all pages have used so far.
 func pageTime(b *testing.B, ctx context.Context) (seconds float64) {
-	processes, err := systeminfo.GetProcessInfo().Do(cdp.WithExecutor(ctx, chromedp.FromContext(ctx).Browser))
+	processes, err := chromedp.CallBrowser(ctx, systeminfo.GetProcessInfo, cdp.Empty{})
 	if err != nil {
 		b.Fatal(err)
 	}
-	for _, p := range processes {
+	for _, p := range processes.ProcessInfo {
 		if p.Type == "renderer" {
 			seconds += p.CPUTime
 		}

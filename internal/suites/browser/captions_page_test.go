@@ -57,7 +57,7 @@ func TestCompareCarriesFaults(t *testing.T) {
 	} {
 		t.Run(link, func(t *testing.T) {
 			ctx := visit(t, address+"/#"+link)
-			do(t, ctx, chromedp.Evaluate(`play.showTools(true)`, nil), click("#compare summary"), click("#compare .menu button:first-child"))
+			do(t, ctx, evaluate(`play.showTools(true)`), click("#compare summary"), click("#compare .menu button:first-child"))
 			awaitRuns(t, ctx, want.runs)
 			await(t, ctx, `play.state.runs.every((run) => run.recording.faults[0].servers[0] === 2)`)
 			await(t, ctx, fmt.Sprintf(`document.querySelector("#problem").textContent === %q`, want.note))
@@ -70,7 +70,7 @@ func TestComparisonCaptionNamesProtocol(t *testing.T) {
 	const caption = "S1 is the leader in term 1, but it is paused."
 	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=6&faults=pause,start=400ms,target=S1&at=450ms")
 	await(t, ctx, fmt.Sprintf(`%s === %q`, said, caption))
-	do(t, ctx, chromedp.Evaluate(`play.showTools(true)`, nil), click("#compare summary"), click("#compare .menu button:first-child"))
+	do(t, ctx, evaluate(`play.showTools(true)`), click("#compare summary"), click("#compare .menu button:first-child"))
 	await(t, ctx, fmt.Sprintf(`play.state.runs.length === 2 && %s === %q`, said, "Raft: "+caption))
 	do(t, ctx, click("#undo"))
 	await(t, ctx, fmt.Sprintf(`play.state.runs.length === 1 && %s === %q`, said, caption))

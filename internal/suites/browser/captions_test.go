@@ -20,14 +20,13 @@ import (
 )
 
 // call calls an asynchronous JavaScript function with one argument, and returns its result.
-func call[T any](t *testing.T, ctx context.Context, function string, argument any) (result T) {
+func call[T any](t *testing.T, ctx context.Context, function string, argument any) T {
 	t.Helper()
 	encoded, err := json.Marshal(argument)
 	if err != nil {
 		t.Fatal(err)
 	}
-	do(t, ctx, chromedp.Evaluate(fmt.Sprintf("(%s)(%s)", function, encoded), &result, awaited))
-	return result
+	return ask[T](t, ctx, fmt.Sprintf("(%s)(%s)", function, encoded), chromedp.EvalAwaitPromise)
 }
 
 // problems reports each kind of problem once, because a false caption usually repeats many times.
@@ -112,7 +111,7 @@ func TestCaptionsMatchRaftPaper(t *testing.T) {
 	}
 	loss := regexp.MustCompile(`(overwrites|deletes) entr(y|ies) \d+(( and| to) \d+)?`)
 	for _, introduced := range []string{`{}`, `{shows: ["roles", "logs"]}`} {
-		do(t, ctx, chromedp.Evaluate(`play.introduce(`+introduced+`); 0`, nil))
+		do(t, ctx, evaluate(`play.introduce(`+introduced+`)`))
 		for _, c := range []struct {
 			example trace.Example
 			want    []string

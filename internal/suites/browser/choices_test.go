@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 )
 
@@ -20,11 +19,11 @@ func TestMessageClickMatchesTooltip(t *testing.T) {
 			do(t, ctx, evaluate(`play.introduce({buttons: ["crash"]})`))
 		}
 		at := ask[[2]float64](t, ctx, `(box => [box.x + box.width / 2, box.y + box.height / 2])(play.find(".spot.message").getBoundingClientRect())`)
-		do(t, ctx, chromedp.MouseEvent(input.MouseMoved, at[0], at[1]))
+		do(t, ctx, chromedp.MouseEvent(chromedp.MouseMoved, at[0], at[1]))
 		await(t, ctx, fmt.Sprintf(`%[1]s.includes("see its fields") && %[1]s.includes("again to drop") === %[2]t`, tip, canDrop))
 		do(t, ctx, chromedp.MouseClickXY(at[0], at[1]))
 		await(t, ctx, fmt.Sprintf(`%s.includes("again to drop") === %t`, card, canDrop))
-		do(t, ctx, chromedp.MouseEvent(input.MouseMoved, at[0]+1, at[1]))
+		do(t, ctx, chromedp.MouseEvent(chromedp.MouseMoved, at[0]+1, at[1]))
 		await(t, ctx, fmt.Sprintf(`!%[1]s.includes("see its fields") && %[1]s.includes("again to drop") === %[2]t`, tip, canDrop))
 		do(t, ctx, chromedp.MouseClickXY(at[0], at[1]))
 		await(t, ctx, fmt.Sprintf(`play.link().includes("drop,") === %t`, canDrop))

@@ -54,10 +54,10 @@ func TestComparison(t *testing.T) {
 	t.Cleanup(cancel)
 	ctx, cancelTime := context.WithTimeout(ctx, 90*time.Second)
 	t.Cleanup(cancelTime)
-	chromedp.ListenTarget(ctx, func(event any) {
+	listen(t, ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
-			t.Errorf("uncaught exception: %v", e.ExceptionDetails.Error())
+			t.Errorf("uncaught exception: %v", exceptionText(e))
 		case *runtime.EventConsoleAPICalled:
 			t.Errorf("console: %v", e.Type)
 		}
@@ -74,7 +74,7 @@ func TestComparison(t *testing.T) {
 	}
 
 	do(t, ctx, click("details.together summary"), poll(`document.querySelector("iframe.player")`),
-		chromedp.Evaluate(`document.querySelector("iframe").scrollIntoView()`, nil)) // the browser renders only visible frames
+		evaluate(`document.querySelector("iframe").scrollIntoView()`)) // the browser renders only visible frames
 	inside := frameOf(t, ctx)
 	until := func(condition string) {
 		t.Helper()
@@ -88,7 +88,7 @@ func TestComparison(t *testing.T) {
 	picture(t, ctx, "compare-pair")
 
 	// The events of the two runs are interleaved in chronological order.
-	do(t, ctx, chromedp.Evaluate(`document.querySelector("iframe").focus()`, nil))
+	do(t, ctx, evaluate(`document.querySelector("iframe").focus()`))
 	seen := make(map[int]int)
 	before := 0.0
 	for range 60 {

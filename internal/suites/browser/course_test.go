@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -27,9 +26,9 @@ func read(t *testing.T, address string) context.Context {
 	t.Cleanup(cancel)
 	ctx, cancelTime := context.WithTimeout(ctx, 5*time.Minute)
 	t.Cleanup(cancelTime)
-	chromedp.ListenTarget(ctx, func(event any) {
+	listen(t, ctx, func(event any) {
 		if e, ok := event.(*runtime.EventExceptionThrown); ok {
-			t.Errorf("%s: %v", address, e.ExceptionDetails.Error())
+			t.Errorf("%s: %v", address, exceptionText(e))
 		}
 	})
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate(address))
@@ -38,7 +37,7 @@ func read(t *testing.T, address string) context.Context {
 
 func until(t *testing.T, ctx context.Context, condition string) {
 	t.Helper()
-	if err := chromedp.Run(ctx, poll(condition)); err != nil {
+	if err := chromedp.Do(ctx, poll(condition)); err != nil {
 		t.Fatalf("%s: %v; the page shows %q", condition, err, ask[string](t, ctx, `document.querySelector("#verdict")?.textContent ?? ""`))
 	}
 }
@@ -51,9 +50,9 @@ func TestStudentSolvesAChallenge(t *testing.T) {
 	do(t, ctx, leaveBy(click(`//a[text()="5 A leader"]`)), click(begin))
 	until(t, ctx, verdict+`.startsWith("Challenge: not solved yet.")`)
 	until(t, ctx, frame+`.eval("play.settled() && !play.link().includes('crash')")`)
-	do(t, ctx, chromedp.Evaluate(frame+`.document.querySelector('[data-action="split"]').click()`, nil))
+	do(t, ctx, evaluate(frame+`.document.querySelector('[data-action="split"]').click()`))
 	until(t, ctx, frame+`.location.hash.includes("partition")`)
-	do(t, ctx, chromedp.Evaluate(frame+`.eval("play.state.playing || play.start(); 0")`, nil))
+	do(t, ctx, evaluate(frame+`.eval("play.state.playing || play.start(); 0")`))
 	until(t, ctx, verdict+`.startsWith("Solved.")`)
 	picture(t, ctx, "course-solved")
 	do(t, ctx, leaveBy(click(`//a[text()="Contents"]`)), visible(`//a[@class="solved" and text()="5 A leader"]`))
@@ -77,7 +76,7 @@ func clickStep(t *testing.T, ctx context.Context, text string) {
 
 func clickInFrame(t *testing.T, ctx context.Context, selector string) {
 	t.Helper()
-	do(t, ctx, chromedp.Evaluate(inFrame(fmt.Sprintf(`document.querySelector(%q).click()`, selector)), nil))
+	do(t, ctx, evaluate(inFrame(fmt.Sprintf(`document.querySelector(%q).click()`, selector))))
 }
 
 // TestTextAndPlayerMoveTogether steps through lesson 1, whose player must show only the concepts that the
@@ -174,7 +173,7 @@ func TestLessons(t *testing.T) {
 	const fits = `document.documentElement.scrollWidth <= innerWidth`
 	for i, lesson := range lessons {
 		scheme := [...]string{"light", "dark"}[i%2]
-		do(t, ctx, chromedp.EmulateViewport(1280, 720), emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}), chromedp.Navigate(lesson))
+		do(t, ctx, chromedp.EmulateViewport(1280, 720), emulateMedia("prefers-color-scheme", scheme), chromedp.Navigate(lesson))
 		if !ask[bool](t, ctx, `Boolean(document.querySelector("iframe"))`) {
 			resize(t, ctx, 390, 844)
 			until(t, ctx, fits)
@@ -231,6 +230,6 @@ func TestCourseWithoutAServer(t *testing.T) {
 	ctx := read(t, "file://"+publish(t)+"/course/q2-a-queue.html")
 	do(t, ctx, click(begin))
 	until(t, ctx, verdict+`.startsWith("Challenge: not solved yet.")`)
-	do(t, ctx, chromedp.Evaluate(frame+`.postMessage({open: [...document.querySelectorAll("a.run")].at(-1).hash, challenge: "a-queue"}, "*")`, nil))
+	do(t, ctx, evaluate(frame+`.postMessage({open: [...document.querySelectorAll("a.run")].at(-1).hash, challenge: "a-queue"}, "*")`))
 	until(t, ctx, verdict+`.startsWith("Solved.")`)
 }

@@ -9,8 +9,8 @@ import (
 )
 
 // enter replaces the text of a field by typing, and presses Enter.
-func enter(selector, text string) chromedp.Action {
-	return chromedp.Tasks{focus(selector), evaluate(`document.activeElement.select()`), chromedp.KeyEvent(text + kb.Enter)}
+func enter(selector, text string) chromedp.Action[chromedp.Void] {
+	return chromedp.Steps(focus(selector), evaluate(`document.activeElement.select()`), chromedp.KeyEvent(text+kb.Enter))
 }
 
 const problem = `(document.querySelector("#problem:not([hidden])")?.textContent ?? "")`

@@ -17,10 +17,10 @@ import (
 
 const pollTimeout = 2 * time.Minute
 
-// pollFor waits until an expression is true in the page, and stores its value. Exceptions are ignored,
+// pollFor waits until an expression is true in the page, and returns its value. Exceptions are ignored,
 // because the expression may refer to elements that do not exist yet.
-func pollFor(expression string, value any) chromedp.Action {
-	return chromedp.Evaluate(fmt.Sprintf(`(async () => {
+func pollFor[T any](expression string) chromedp.Action[T] {
+	return chromedp.Evaluate[T](fmt.Sprintf(`(async () => {
 		let last;
 		for (const end = performance.now() + %d; performance.now() < end; await new Promise(done => setTimeout(done, 15))) {
 			try {
@@ -31,10 +31,12 @@ func pollFor(expression string, value any) chromedp.Action {
 			}
 		}
 		throw new Error(%.200[2]q + " is still " + last);
-	})()`, pollTimeout.Milliseconds(), expression), value, awaited)
+	})()`, pollTimeout.Milliseconds(), expression), chromedp.EvalAwaitPromise)
 }
 
-func poll(condition string) chromedp.Action { return pollFor("Boolean("+condition+")", nil) }
+func poll(condition string) chromedp.Action[chromedp.Void] {
+	return pollFor[chromedp.Void]("Boolean(" + condition + ")")
+}
 
 // element returns a JavaScript expression for the element that a selector matches.
 func element(selector string) string {
@@ -46,8 +48,8 @@ func element(selector string) string {
 	return all + `.find(e => e.checkVisibility())`
 }
 
-func visible(selector string) chromedp.Action { return poll(element(selector)) }
-func hidden(selector string) chromedp.Action  { return poll("!" + element(selector)) }
+func visible(selector string) chromedp.Action[chromedp.Void] { return poll(element(selector)) }
+func hidden(selector string) chromedp.Action[chromedp.Void]  { return poll("!" + element(selector)) }
 
 // middleOf returns an expression for the centre of an element. The expression is false until the element is
 // clickable: enabled, not covered, and stationary for one frame.
@@ -67,39 +69,39 @@ func middleOf(selector string) string {
 }
 
 // atMiddleOf waits until an element is clickable, and then calls act with the coordinates of its centre.
-func atMiddleOf(selector string, act func(x, y float64) chromedp.Action) chromedp.Action {
-	return chromedp.ActionFunc(func(ctx context.Context) error {
-		var at [2]float64
-		if err := pollFor(middleOf(selector), &at).Do(ctx); err != nil {
+func atMiddleOf(selector string, act func(x, y float64) chromedp.Action[chromedp.Void]) chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		at, err := chromedp.Run(ctx, pollFor[[2]float64](middleOf(selector)))
+		if err != nil {
 			return fmt.Errorf("%s can't be clicked: %w", selector, err)
 		}
-		return act(at[0], at[1]).Do(ctx)
+		return chromedp.Do(ctx, act(at[0], at[1]))
 	})
 }
 
 // click clicks once, with real mouse events.
-func click(selector string) chromedp.Action {
-	return atMiddleOf(selector, func(x, y float64) chromedp.Action { return chromedp.MouseClickXY(x, y) })
+func click(selector string) chromedp.Action[chromedp.Void] {
+	return atMiddleOf(selector, func(x, y float64) chromedp.Action[chromedp.Void] { return chromedp.MouseClickXY(x, y) })
 }
 
 // leaveBy performs an action that navigates to another page, and waits for that page to load.
-func leaveBy(action chromedp.Action) chromedp.Action {
-	return chromedp.ActionFunc(func(ctx context.Context) error {
+func leaveBy(action chromedp.Action[chromedp.Void]) chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 		_, err := chromedp.RunResponse(ctx, action)
 		return err
 	})
 }
 
-func focus(selector string) chromedp.Action {
+func focus(selector string) chromedp.Action[chromedp.Void] {
 	return poll(`(e => e && (e.focus(), e === document.activeElement))(` + element(selector) + `)`)
 }
 
-func typeInto(selector, keys string) chromedp.Action {
-	return chromedp.Tasks{focus(selector), chromedp.KeyEvent(keys)}
+func typeInto(selector, keys string) chromedp.Action[chromedp.Void] {
+	return chromedp.Steps(focus(selector), chromedp.KeyEvent(keys))
 }
 
 // setValue replaces the value of a form field and notifies the page's event listeners.
-func setValue(selector, value string) chromedp.Action {
+func setValue(selector, value string) chromedp.Action[chromedp.Void] {
 	return poll(fmt.Sprintf(`(field => {
 		if (!field) return false;
 		field.value = %q;
@@ -113,13 +115,13 @@ func setValue(selector, value string) chromedp.Action {
 func TestClickSurvivesRedraw(t *testing.T) {
 	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=6&at=400ms&faults=crash,start=500ms,target=S1")
 	const button = `#actions [data-action="request"]`
-	mouse := func(kind input.MouseType) chromedp.Action {
-		return atMiddleOf(button, func(x, y float64) chromedp.Action {
-			return input.DispatchMouseEvent(kind, x, y).WithButton(input.Left).WithClickCount(1)
+	mouse := func(kind input.DispatchMouseEventType) chromedp.Action[chromedp.Void] {
+		return atMiddleOf(button, func(x, y float64) chromedp.Action[chromedp.Void] {
+			return chromedp.MouseEvent(kind, x, y, chromedp.ButtonLeft, chromedp.ClickCount(1))
 		})
 	}
-	do(t, ctx, mouse(input.MousePressed))
+	do(t, ctx, mouse(chromedp.MousePressed))
 	seek(t, ctx, 550)
-	do(t, ctx, visible(`#actions [data-action="restart"]`), mouse(input.MouseReleased))
+	do(t, ctx, visible(`#actions [data-action="restart"]`), mouse(chromedp.MouseReleased))
 	await(t, ctx, `play.link().includes("request,at=")`)
 }

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
@@ -49,7 +47,7 @@ func (y typist) tabTo(pattern string) {
 		case position == 0:
 			return
 		case position&precedes != 0:
-			do(y.t, y.ctx, chromedp.KeyEvent(kb.Tab, chromedp.KeyModifiers(input.ModifierShift)))
+			do(y.t, y.ctx, chromedp.KeyEvent(kb.Tab, chromedp.KeyModifiers(chromedp.ModifierShift)))
 		default:
 			do(y.t, y.ctx, chromedp.KeyEvent(kb.Tab))
 		}
@@ -197,13 +195,13 @@ func TestChallengesByKeyboard(t *testing.T) {
 				testflags.OnlyExhaustive(t)
 			}
 			ctx := read(t, address+"/course/"+lesson+".html")
-			do(t, ctx, emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-reduced-motion", Value: "reduce"}}))
+			do(t, ctx, emulateMedia("prefers-reduced-motion", "reduce"))
 			do(t, ctx, typeInto(begin, kb.Enter))
 			until(t, ctx, verdict+`.startsWith("Challenge: not solved yet.") && document.activeElement.matches("iframe")`)
 			solve(typist{t, ctx})
 			until(t, ctx, verdict+`.startsWith("Solved.")`)
 			for !ask[bool](t, ctx, `document.activeElement.id === "close"`) {
-				do(t, ctx, chromedp.KeyEvent(kb.Tab, chromedp.KeyModifiers(input.ModifierShift)))
+				do(t, ctx, chromedp.KeyEvent(kb.Tab, chromedp.KeyModifiers(chromedp.ModifierShift)))
 			}
 			picture(t, ctx, "keyboard-"+lesson)
 			do(t, ctx, chromedp.KeyEvent(kb.Enter))

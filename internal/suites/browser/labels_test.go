@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 )
 
@@ -31,24 +30,20 @@ const collisions = `window.collisions = (width, height, draw) => {
 	return found.map(text => width + "x" + height + ": " + text);
 };
 window.sceneCollisions = (scene) => [[610, 440], [460, 320], [353, 430], [382, 335], [374, 262], [900, 760]].flatMap(([w, h]) => collisions(w, h, pen => play.drawScene(pen, w, h, scene)))
-	.concat(scene.hasLogs ? [[610, 440], [460, 320], [265, 430], [374, 260], [374, 158], [900, 760]].flatMap(([w, h]) => collisions(w, h, pen => { play.drawLogs(pen, w, h, scene); })) : []);
-0`
+	.concat(scene.hasLogs ? [[610, 440], [460, 320], [265, 430], [374, 260], [374, 158], [900, 760]].flatMap(([w, h]) => collisions(w, h, pen => { play.drawLogs(pen, w, h, scene); })) : [])`
 
 // cutOff lists the elements whose text is clipped and cannot be scrolled into view.
 const cutOff = `[...document.querySelectorAll("body *")].filter(e => e.checkVisibility() && e.matches("button, summary, p, h1, h2, h3, dd, dt, li, small") && e.clientWidth &&
 	(e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > innerWidth + 1 || getComputedStyle(e).overflowY === "hidden" && e.scrollHeight > e.clientHeight + 1)).map(e => e.outerHTML.slice(0, 100))`
 
-func awaited(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }
-
 // TestNoLabelsCollide renders runs and traces at the sizes of a projector, a lesson's player and a phone.
 func TestNoLabelsCollide(t *testing.T) {
 	const faults = "&faults=request,at=400ms,from=C1;partition,start=600ms,side=S1+S2;request,at=1s,from=C1,to=S1;crash,start=1.3s,target=S4;pause,start=1.5s,target=S2;partition,start=1.7s,side=S3"
 	ctx := visit(t, player(t)+"/#sandbox/raft/2?v=6")
-	do(t, ctx, chromedp.Evaluate(collisions, nil))
+	do(t, ctx, evaluate(collisions))
 	check := func(name, script string) {
 		t.Helper()
-		var found []string
-		do(t, ctx, chromedp.Evaluate("(async () => { const found = []; "+script+"; return [...new Set(found)]; })()", &found, awaited))
+		found := ask[[]string](t, ctx, "(async () => { const found = []; "+script+"; return [...new Set(found)]; })()", chromedp.EvalAwaitPromise)
 		for _, size := range [][2]int64{{390, 844}, {1280, 720}} {
 			resize(t, ctx, size[0], size[1])
 			await(t, ctx, "true")

@@ -2,8 +2,6 @@ package browser
 
 import (
 	"testing"
-
-	"github.com/chromedp/chromedp"
 )
 
 // Pressing the buttons on the first screen must not change its layout, on a laptop or a phone.
@@ -21,8 +19,8 @@ func TestFirstScreenKeepsItsLayout(t *testing.T) {
 		resize(t, ctx, size[0], size[1])
 		want := ask[string](t, ctx, boxes)
 		for _, button := range []string{`[data-action="request"]`, `[data-action="crash"]`, `[data-action="split"]`, "#undo"} {
-			do(t, ctx, chromedp.Evaluate(`window.before = play.state.runs[0]; play.find('`+button+`').click()`, nil),
-				poll(`play.state.runs[0] !== before && play.idle()`), chromedp.Evaluate(`play.pause()`, nil))
+			do(t, ctx, evaluate(`window.before = play.state.runs[0]; play.find('`+button+`').click()`),
+				poll(`play.state.runs[0] !== before && play.idle()`), evaluate(`play.pause()`))
 			await(t, ctx, actionsInView)
 			if got := ask[string](t, ctx, boxes); got != want {
 				t.Errorf("%d pixels wide: after pressing %s, the boxes are\n%s, want\n%s", size[0], button, got, want)

@@ -42,7 +42,7 @@ func TestOldStepLinkShowsSkippedCommand(t *testing.T) {
 
 func TestOtherSeedKeepsSettings(t *testing.T) {
 	ctx := visitCalmly(t, player(t)+"/#steady/raft/1?v=6&set=duration=1s")
-	do(t, ctx, chromedp.Evaluate(`play.find("#seed").value = 2; play.find("#seed").dispatchEvent(new Event("change"))`, nil))
+	do(t, ctx, evaluate(`play.find("#seed").value = 2; play.find("#seed").dispatchEvent(new Event("change"))`))
 	awaitRuns(t, ctx, "steady/raft/2?v=6&set=duration=1s")
 }
 

@@ -39,7 +39,7 @@ func start() (quit func(), err error) {
 		allocator, stop := chromedp.NewExecAllocator(context.Background(), options...)
 		var end context.CancelFunc
 		browser, end = chromedp.NewContext(allocator)
-		if err = chromedp.Run(browser); err == nil {
+		if err = chromedp.Do(browser); err == nil {
 			return func() { end(); stop() }, nil
 		}
 		fmt.Fprintln(os.Stderr, "starting the browser:", err)

@@ -40,8 +40,7 @@ func compareWithManual(t *testing.T, ctx context.Context, name string) {
 	textFile := filepath.Join("testdata", name+".txt")
 	text := ask[string](t, ctx, visibleText) + "\n"
 	if *update {
-		var picture []byte
-		do(t, ctx, chromedp.CaptureScreenshot(&picture))
+		picture := resultOf(t, ctx, chromedp.CaptureScreenshot())
 		writeFile(t, filepath.Join("..", "..", "..", "docs", "teaching", name+".png"), picture)
 		writeFile(t, textFile, []byte(text))
 	}

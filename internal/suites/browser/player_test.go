@@ -43,7 +43,7 @@ func visit(t *testing.T, address string) context.Context {
 	ctx := emptyTab(t, address)
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate(address))
 	// Pause automatic playback, because the page never becomes idle while it plays.
-	do(t, ctx, poll(`play.state.runs.length > 0 && play.idle()`), chromedp.Evaluate(`window.playedAtFirst = play.state.playing; play.pause()`, nil))
+	do(t, ctx, poll(`play.state.runs.length > 0 && play.idle()`), evaluate(`window.playedAtFirst = play.state.playing; play.pause()`))
 	await(t, ctx, `true`)
 	return ctx
 }
@@ -54,10 +54,10 @@ func emptyTab(t *testing.T, address string) context.Context {
 	t.Cleanup(cancel)
 	ctx, cancelTime := context.WithTimeout(ctx, 5*time.Minute)
 	t.Cleanup(cancelTime)
-	chromedp.ListenTarget(ctx, func(event any) {
+	listen(t, ctx, func(event any) {
 		switch e := event.(type) {
 		case *runtime.EventExceptionThrown:
-			t.Errorf("%s: %v", address, e.ExceptionDetails.Error())
+			t.Errorf("%s: %v", address, exceptionText(e))
 		case *runtime.EventConsoleAPICalled:
 			t.Errorf("%s: console: %v", address, e.Type)
 		}
@@ -65,11 +65,27 @@ func emptyTab(t *testing.T, address string) context.Context {
 	return ctx
 }
 
+// listen calls handle for each event in a tab. It uses [chromedp.Listen] rather than [chromedp.Events], whose
+// asynchronous delivery could let a test end before it sees the exception that its last action caused.
+// The tab's commands cannot complete until handle returns.
+func listen(t *testing.T, ctx context.Context, handle func(event any)) {
+	t.Helper()
+	if err := chromedp.Listen(ctx, handle); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// exceptionText returns the position and description of an uncaught exception.
+func exceptionText(e *runtime.EventExceptionThrown) string {
+	err := chromedp.ExceptionError{ExceptionDetails: e.ExceptionDetails}
+	return err.Error()
+}
+
 // await waits until the page is idle and a condition holds. During playback, the page is never idle, because
 // it always has another frame to draw.
 func await(t *testing.T, ctx context.Context, condition string) {
 	t.Helper()
-	if err := chromedp.Run(ctx, poll(fmt.Sprintf(`(play.settled() || play.state.playing && play.idle()) && (%s)`, condition))); err != nil {
+	if err := chromedp.Do(ctx, poll(fmt.Sprintf(`(play.settled() || play.state.playing && play.idle()) && (%s)`, condition))); err != nil {
 		t.Fatalf("%s: %v; the page shows %q", condition, err, ask[string](t, ctx, `document.querySelector("#said").textContent`))
 	}
 }
@@ -79,7 +95,16 @@ func await(t *testing.T, ctx context.Context, condition string) {
 func resize(t *testing.T, ctx context.Context, width, height int64) {
 	t.Helper()
 	do(t, ctx, chromedp.EmulateViewport(width, height),
-		chromedp.Evaluate(`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))`, nil, awaited))
+		chromedp.Evaluate[chromedp.Void](`new Promise(done => requestAnimationFrame(() => requestAnimationFrame(done)))`, chromedp.EvalAwaitPromise))
+}
+
+// emulateMedia overrides a CSS media feature, such as prefers-color-scheme, and clears any earlier override.
+func emulateMedia(feature, value string) chromedp.Action[chromedp.Void] {
+	return chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
+		features := []*emulation.MediaFeature{{Name: feature, Value: value}}
+		_, err := chromedp.Call(ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: features})
+		return err
+	})
 }
 
 // servers evaluates to the servers' labels, as a screen reader would announce them.
@@ -95,9 +120,7 @@ func press(t *testing.T, ctx context.Context, keys ...string) {
 
 func picture(t *testing.T, ctx context.Context, name string) {
 	t.Helper()
-	keep(t, ctx, name, func(picture *[]byte) []chromedp.Action {
-		return []chromedp.Action{chromedp.CaptureScreenshot(picture)}
-	})
+	keep(t, ctx, name, chromedp.CaptureScreenshot())
 }
 
 // Keyboard shortcuts work without a prior click to focus the page.
@@ -142,10 +165,10 @@ func TestPlayerPositions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`location.hash = "leader-crash/raft/7?v=6&at=%s"`, name), nil))
+		do(t, ctx, evaluate(fmt.Sprintf(`location.hash = "leader-crash/raft/7?v=6&at=%s"`, name)))
 		await(t, ctx, fmt.Sprintf(`play.state.events[0] === %d && play.state.time === %d`, want.Event, want.At))
 	}
-	do(t, ctx, chromedp.Evaluate(`location.hash = "leader-crash/raft/7?v=6&at=election:99"`, nil))
+	do(t, ctx, evaluate(`location.hash = "leader-crash/raft/7?v=6&at=election:99"`))
 	await(t, ctx, `document.querySelector("#problem").textContent.includes("election:99")`)
 }
 
@@ -169,7 +192,7 @@ func TestPlayerFits(t *testing.T) {
 				t.Errorf("%s: touch targets are too small: %q", link, small)
 			}
 			for _, scheme := range []string{"light", "dark"} {
-				do(t, ctx, emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}))
+				do(t, ctx, emulateMedia("prefers-color-scheme", scheme))
 				await(t, ctx, fmt.Sprintf(`document.documentElement.dataset.theme === %q`, scheme))
 				picture(t, ctx, fmt.Sprintf("player-%d-%s-%s", size[0], scheme, strings.NewReplacer("/", "-", "?", "-", ":", "-", "~", "-").Replace(link)))
 			}
@@ -220,7 +243,7 @@ func TestPlayerPairSharesFaults(t *testing.T) {
 func TestPlayerExportsImage(t *testing.T) {
 	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=6&at=election:2")
 	const title = `<b>"Terms" & votes</b>`
-	do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`document.querySelector("#lecture-title").value = %q`, title), nil))
+	do(t, ctx, evaluate(fmt.Sprintf(`document.querySelector("#lecture-title").value = %q`, title)))
 	svg := ask[string](t, ctx, `play.picture().text`)
 	var text strings.Builder
 	for decoder := xml.NewDecoder(strings.NewReader(svg)); ; {
@@ -423,19 +446,21 @@ func TestPlayerShowsMostRecentLink(t *testing.T) {
 	for name, order := range map[string]string{"in order": "held", "out of order": "held.reverse()"} {
 		t.Run(name, func(t *testing.T) {
 			ctx := emptyTab(t, address) // with a reused tab, Navigate could mistake an earlier page's events for this page's
-			do(t, ctx, chromedp.ActionFunc(func(ctx context.Context) error {
-				_, err := cdppage.AddScriptToEvaluateOnNewDocument(`addEventListener("DOMContentLoaded", () => {
-					const {call} = play, held = [];
-					play.call = async (name, values) => {
-						const answer = await call(name, values);
-						if (name !== "run" || held.length === 2) return answer;
-						location.hash = "steady/paxos/2?v=6&at=400ms";
-						await new Promise(release => { if (held.push(release) === 2) ` + order + `.forEach(r => r()); });
-						return answer;
-					};
-				})`).Do(ctx)
-				return err
-			}), chromedp.Navigate(address+"/#steady/raft/1?v=6"))
+			script := `addEventListener("DOMContentLoaded", () => {
+				const {call} = play, held = [];
+				play.call = async (name, values) => {
+					const answer = await call(name, values);
+					if (name !== "run" || held.length === 2) return answer;
+					location.hash = "steady/paxos/2?v=6&at=400ms";
+					await new Promise(release => { if (held.push(release) === 2) ` + order + `.forEach(r => r()); });
+					return answer;
+				};
+			})`
+			_, err := chromedp.Call(ctx, cdppage.AddScriptToEvaluateOnNewDocument, cdppage.AddScriptToEvaluateOnNewDocumentParams{Source: script})
+			if err != nil {
+				t.Fatal(err)
+			}
+			do(t, ctx, chromedp.Navigate(address+"/#steady/raft/1?v=6"))
 			await(t, ctx, `play.state.runs.length > 0`)
 			if got := ask[string](t, ctx, `play.link() + " " + play.state.time`); !strings.HasPrefix(got, "steady/paxos/2?v=6") || !strings.HasSuffix(got, " 400000000") {
 				t.Errorf("the page shows %s", got)

@@ -48,15 +48,15 @@ func queuePage(t *testing.T, users map[string]string) (address string, q *broker
 func TestQueuePage(t *testing.T) {
 	address, q := queuePage(t, map[string]string{"me": "sécret"})
 	ctx := read(t, address)
-	chromedp.ListenTarget(ctx, func(event any) {
+	listen(t, ctx, func(event any) {
 		if _, ok := event.(*page.EventJavascriptDialogOpening); ok {
-			go chromedp.Run(ctx, page.HandleJavaScriptDialog(true))
+			go chromedp.Call(ctx, page.HandleJavaScriptDialog, page.HandleJavaScriptDialogParams{Accept: true})
 		}
 	})
 	do(t, ctx, visible("#user"), typeInto("#user", "me"), setValue("#password", "sécret"), click("#login button"))
 	until(t, ctx, `servers.textContent === "server 1: leader (this server)" && queues.rows.length === 3`)
 	choose := func(name string) {
-		do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`[...main.querySelectorAll("button")].find(b => b.textContent === %q).click()`, name), nil))
+		do(t, ctx, evaluate(fmt.Sprintf(`[...main.querySelectorAll("button")].find(b => b.textContent === %q).click()`, name)))
 		until(t, ctx, fmt.Sprintf(`title.textContent.startsWith(%q) && messages.children.length > 0`, name))
 	}
 	choose(markup)
@@ -103,7 +103,7 @@ func TestQueueRejectsCrossOriginRequests(t *testing.T) {
 	}))
 	defer other.Close()
 	ctx := read(t, other.URL)
-	do(t, ctx, leaveBy(chromedp.Evaluate(`document.querySelector("form").submit()`, nil)))
+	do(t, ctx, leaveBy(evaluate(`document.querySelector("form").submit()`)))
 	until(t, ctx, `document.body.innerText.includes("other web pages may not use this port")`)
 	if s, _ := front.Ask(q, mq.Statistics{Queue: "orders"}); s.Published > 0 {
 		t.Error("a cross-origin page published a message")

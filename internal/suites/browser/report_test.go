@@ -23,35 +23,47 @@ import (
 
 var screenshots = flag.String("screenshots", "", "directory in which to save screenshots")
 
-func do(t *testing.T, ctx context.Context, actions ...chromedp.Action) {
+func do(t *testing.T, ctx context.Context, actions ...chromedp.Action[chromedp.Void]) {
 	t.Helper()
-	if err := chromedp.Run(ctx, actions...); err != nil {
+	if err := chromedp.Do(ctx, actions...); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// ask evaluates a JavaScript expression in the page and returns its value.
-func ask[T any](t *testing.T, ctx context.Context, expression string) (answer T) {
+// resultOf performs an action and returns its result. The test fails if the action returns an error.
+func resultOf[T any](t *testing.T, ctx context.Context, action chromedp.Action[T]) T {
 	t.Helper()
-	do(t, ctx, chromedp.Evaluate(expression, &answer))
-	return answer
+	result, err := chromedp.Run(ctx, action)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return result
+}
+
+// ask evaluates a JavaScript expression in the page and returns its value.
+func ask[T any](t *testing.T, ctx context.Context, expression string, options ...chromedp.EvaluateOption) T {
+	t.Helper()
+	return resultOf(t, ctx, chromedp.Evaluate[T](expression, options...))
+}
+
+// evaluate runs a script for its side effects. It appends a constant, because the browser would otherwise
+// serialise the value of the script's last statement.
+func evaluate(script string) chromedp.Action[chromedp.Void] {
+	return chromedp.Evaluate[chromedp.Void](script + "; 0")
 }
 
 // shootWhole saves a screenshot of an entire element.
 func shootWhole(t *testing.T, ctx context.Context, name, selector string) {
 	t.Helper()
-	keep(t, ctx, name, func(picture *[]byte) []chromedp.Action {
-		return []chromedp.Action{chromedp.Screenshot(selector, picture, chromedp.ByQuery)}
-	})
+	keep(t, ctx, name, chromedp.Screenshot(chromedp.CSS(selector)))
 }
 
-func keep(t *testing.T, ctx context.Context, name string, take func(*[]byte) []chromedp.Action) {
+func keep(t *testing.T, ctx context.Context, name string, take chromedp.Action[[]byte]) {
 	t.Helper()
 	if *screenshots == "" {
 		return
 	}
-	var picture []byte
-	do(t, ctx, take(&picture)...)
+	picture := resultOf(t, ctx, take)
 	if err := os.WriteFile(filepath.Join(*screenshots, name+".png"), picture, 0o644); err != nil {
 		t.Fatal(err)
 	}
@@ -98,7 +110,7 @@ func TestReport(t *testing.T) {
 		if ask[bool](t, ctx, `document.querySelector("#report").getBoundingClientRect().top < innerHeight`) {
 			t.Error("the report overlaps the player's screen")
 		}
-		do(t, ctx, chromedp.Evaluate(`document.querySelectorAll("#report details").forEach(d => { d.open = true; })`, nil), click("#read"))
+		do(t, ctx, evaluate(`document.querySelectorAll("#report details").forEach(d => { d.open = true; })`), click("#read"))
 		if !ask[bool](t, ctx, `document.querySelector("#report").getBoundingClientRect().top < 10`) {
 			t.Error("the button does not scroll to the report")
 		}

@@ -81,7 +81,7 @@ func TestResultsPage(t *testing.T) {
 		want(`document.querySelector(".timeline").scrollWidth <= document.querySelector(".timeline").clientWidth`)
 		for i := range ask[int](t, ctx, `document.images.length`) {
 			image := fmt.Sprintf("document.images[%d]", i)
-			do(t, ctx, chromedp.Evaluate(image+".scrollIntoView()", nil), poll(image+".complete"))
+			do(t, ctx, evaluate(image+".scrollIntoView()"), poll(image+".complete"))
 			want(image + ".naturalWidth > 0")
 			want(image + ".width >= Math.min(1000, 0.9 * innerWidth)")
 			want(image + `.closest("figure").offsetHeight <= innerHeight`)
@@ -91,7 +91,7 @@ func TestResultsPage(t *testing.T) {
 		picture(t, ctx, fmt.Sprint("results-", size[0], "-passed"))
 		want(`(document.querySelector("nav").getBoundingClientRect().top >= 0) == (innerWidth > 1200)`)
 		want(`document.querySelector("nav li:last-child").offsetHeight < 60`)
-		do(t, ctx, chromedp.Evaluate(`document.querySelectorAll("details").forEach(d => d.open = true)`, nil))
+		do(t, ctx, evaluate(`document.querySelectorAll("details").forEach(d => d.open = true)`))
 		want(`document.documentElement.scrollWidth <= innerWidth`)
 	}
 

@@ -25,7 +25,7 @@ const (
 // seek pauses playback at the given time, in milliseconds.
 func seek(t *testing.T, ctx context.Context, ms float64) {
 	t.Helper()
-	do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`play.pause(); play.seek(%g * 1e6); 0`, ms), nil))
+	do(t, ctx, evaluate(fmt.Sprintf(`play.pause(); play.seek(%g * 1e6)`, ms)))
 	await(t, ctx, "true")
 }
 
@@ -33,7 +33,7 @@ func seek(t *testing.T, ctx context.Context, ms float64) {
 func clickAction(t *testing.T, ctx context.Context, action, fault string) {
 	t.Helper()
 	do(t, ctx, click(fmt.Sprintf(`#actions [data-action=%q]`, action)))
-	do(t, ctx, poll(fmt.Sprintf(`location.hash.includes(%q) && play.idle()`, fault)), chromedp.Evaluate(`play.pause()`, nil))
+	do(t, ctx, poll(fmt.Sprintf(`location.hash.includes(%q) && play.idle()`, fault)), evaluate(`play.pause()`))
 	await(t, ctx, "true")
 }
 
@@ -210,10 +210,10 @@ func TestGestures(t *testing.T) {
 
 	seek(t, ctx, 500)
 	ends := at(`[[0, 4], [1, 2]].map(([a, b]) => play.geometry.along(ring.servers[a], ring.servers[b], 0.5))`)
-	mouse := func(kind input.MouseType, p [2]float64) chromedp.Action {
-		return input.DispatchMouseEvent(kind, p[0], p[1]).WithButton(input.Left).WithClickCount(1)
+	mouse := func(kind input.DispatchMouseEventType, p [2]float64) chromedp.Action[chromedp.Void] {
+		return chromedp.MouseEvent(kind, p[0], p[1], chromedp.ButtonLeft, chromedp.ClickCount(1))
 	}
-	do(t, ctx, mouse(input.MousePressed, ends[0]), mouse(input.MouseMoved, ends[1]), mouse(input.MouseReleased, ends[1]))
+	do(t, ctx, mouse(chromedp.MousePressed, ends[0]), mouse(chromedp.MouseMoved, ends[1]), mouse(chromedp.MouseReleased, ends[1]))
 	await(t, ctx, `location.hash.includes("side=S1+S2") && `+said+` === "A network partition separates S1 and S2 from S3, S4 and S5."`)
 
 	seek(t, ctx, 2000)
@@ -271,7 +271,7 @@ func TestLectureTitles(t *testing.T) {
 	const title = `document.querySelector("#lecture-title").value`
 	address := player(t) + "/#sandbox/raft/1?v=6&at=500ms&faults=crash,start=400ms,target="
 	ctx := visit(t, address+"S2")
-	do(t, ctx, chromedp.Evaluate(title+` = "A follower crashes"; document.querySelector("#lecture-title").dispatchEvent(new Event("input"))`, nil))
+	do(t, ctx, evaluate(title+` = "A follower crashes"; document.querySelector("#lecture-title").dispatchEvent(new Event("input"))`))
 	clickAction(t, ctx, "restart", "of=power")
 	await(t, ctx, title+` === "A follower crashes"`)
 	await(t, visit(t, address+"S1"), title+` === ""`)

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
-	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
 	"quorumlab/internal/draw/recording"
@@ -27,7 +25,7 @@ func pressAction(t *testing.T, ctx context.Context, label string) {
 	t.Helper()
 	button := fmt.Sprintf(`[...document.querySelectorAll("#service-actions button")].find(b => b.textContent === %q)`, label)
 	await(t, ctx, button)
-	do(t, ctx, chromedp.Evaluate(button+`.click()`, nil))
+	do(t, ctx, evaluate(button+`.click()`))
 }
 
 // stepUntil presses → until the step's description contains text.
@@ -47,17 +45,17 @@ func stepUntil(t *testing.T, ctx context.Context, text string) {
 // tries to resume playback. Playback itself is disabled, because its progress depends on the machine's speed.
 func perform(t *testing.T, ctx context.Context, label, change string) {
 	t.Helper()
-	do(t, ctx, chromedp.Evaluate(`window.wantsToPlay = false; play.start = () => { wantsToPlay = true; }; 0`, nil))
+	do(t, ctx, evaluate(`window.wantsToPlay = false; play.start = () => { wantsToPlay = true; }`))
 	pressAction(t, ctx, label)
 	await(t, ctx, fmt.Sprintf(`wantsToPlay && play.link().includes(%q)`, change))
-	do(t, ctx, chromedp.Evaluate(`document.activeElement.blur()`, nil))
+	do(t, ctx, evaluate(`document.activeElement.blur()`))
 }
 
 // visitCalmly opens a page with animations disabled, because they would prevent it from becoming idle.
 func visitCalmly(t *testing.T, address string) context.Context {
 	t.Helper()
 	ctx := visit(t, address)
-	do(t, ctx, emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-reduced-motion", Value: "reduce"}}))
+	do(t, ctx, emulateMedia("prefers-reduced-motion", "reduce"))
 	return ctx
 }
 
@@ -83,15 +81,15 @@ func TestQueuePlayground(t *testing.T) {
 	picture(t, ctx, "queue-playground")
 	link := ask[string](t, ctx, `(play.keepAddress(), location.href)`)
 
-	do(t, ctx, chromedp.Evaluate(`document.querySelector('#service [data-machine="C2"]').click()`, nil))
+	do(t, ctx, evaluate(`document.querySelector('#service [data-machine="C2"]').click()`))
 	perform(t, ctx, "Pause", "pause,")
 	stepUntil(t, ctx, "C2 is paused")
 	perform(t, ctx, "Crash the leader", "crash,")
 	stepUntil(t, ctx, "is the new leader")
 
-	do(t, ctx, chromedp.Evaluate(`document.querySelector("#service-servers").click()`, nil))
+	do(t, ctx, evaluate(`document.querySelector("#service-servers").click()`))
 	await(t, ctx, `document.querySelector(".cluster").offsetHeight > 0 && !document.querySelector("#service").offsetHeight`)
-	do(t, ctx, chromedp.Evaluate(`document.querySelector("#service-back").click()`, nil))
+	do(t, ctx, evaluate(`document.querySelector("#service-back").click()`))
 	await(t, ctx, saidNow+`.includes("is the new leader")`)
 
 	await(t, visit(t, link), saidNow+`.includes("twice")`)
@@ -101,10 +99,10 @@ func TestQueuePlayground(t *testing.T) {
 func TestFollowQueueMessage(t *testing.T) {
 	ctx := visitCalmly(t, player(t)+"/#queue-slow-consumer/raft/1?v=6&at=1s")
 	await(t, ctx, "true")
-	do(t, ctx, chromedp.Evaluate(`{
+	do(t, ctx, evaluate(`{
 		const {messages} = play.state.runs[0].recording.picture, longest = messages.filter(Boolean).reduce((a, b) => play.service.stepsOf(b).length > play.service.stepsOf(a).length ? b : a);
 		play.service.go(play.service.stepsOf(longest)[0]);
-	}`, nil))
+	}`))
 	await(t, ctx, saidNow+`.includes("publishes")`)
 	message := ask[string](t, ctx, `document.querySelector("#service-follow").click(), play.service.followed`)
 	for _, text := range []string{"lease expires", "redelivered", "twice"} {
@@ -188,14 +186,14 @@ func TestQueueViewLabelsAreReadable(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ctx := visitCalmly(t, address+"/#"+link)
 			await(t, ctx, `play.service.shown()`)
-			do(t, ctx, chromedp.Evaluate(`(async () => {
+			do(t, ctx, evaluate(`(async () => {
 				const found = [];
 				for (let step = 0; step < 30; step++) {
 					found.push(...[374, 632, 900].flatMap(`+textProblems+`));
 					await play.stepBy(1);
 				}
 				window.problems = found;
-			})()`, nil))
+			})()`))
 			await(t, ctx, `window.problems`)
 			for _, problem := range ask[[]string](t, ctx, `problems.slice(0, 5)`) {
 				t.Error(problem)

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
 	"quorumlab/internal/draw/recording"
@@ -39,9 +38,9 @@ func TestSiteWithoutAServer(t *testing.T) {
 		ctx := visit(t, "file://"+dir+"/index.html"+link)
 		await(t, ctx, `play.state.runs[0].recording.verdict === "ok"`)
 		if link == "" {
-			do(t, ctx, chromedp.Evaluate(`play.call("save", {link: "steady/raft/1?v=6", as: "replay"}).then((file) => { window.saved = file.name; }); 0`, nil),
+			do(t, ctx, evaluate(`play.call("save", {link: "steady/raft/1?v=6", as: "replay"}).then((file) => { window.saved = file.name; })`),
 				poll(`window.saved === "steady-raft-1-replay.json"`))
-			do(t, ctx, chromedp.Evaluate(`play.call("run", {link: "stale-lease/raft/1?v=6"}).then((run) => { window.why = run.why; }); 0`, nil),
+			do(t, ctx, evaluate(`play.call("run", {link: "stale-lease/raft/1?v=6"}).then((run) => { window.why = run.why; })`),
 				poll(`window.why`))
 		}
 	}
@@ -74,16 +73,16 @@ func TestSiteWhileTheEngineLoads(t *testing.T) {
 			ctx, cancelTime := context.WithTimeout(ctx, 5*time.Minute)
 			defer cancelTime()
 			// Avoid Navigate, which would wait for the engine.
-			do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Evaluate(fmt.Sprintf("location.href = %q", server.URL+"/"+c.link), nil))
+			do(t, ctx, chromedp.EmulateViewport(1280, 720), evaluate(fmt.Sprintf("location.href = %q", server.URL+"/"+c.link)))
 			for shown := false; !shown; time.Sleep(50 * time.Millisecond) {
-				_ = chromedp.Run(ctx, chromedp.Evaluate("Boolean("+c.meanwhile+")", &shown)) // fails until the page has loaded
+				shown, _ = chromedp.Run(ctx, chromedp.Evaluate[bool]("Boolean("+c.meanwhile+")")) // fails until the page has loaded
 				if ctx.Err() != nil {
 					t.Fatalf("without the engine, the page never satisfies %s", c.meanwhile)
 				}
 			}
 			picture(t, ctx, "loading-"+name)
 			release()
-			do(t, ctx, chromedp.Evaluate(`play.pause()`, nil))
+			do(t, ctx, evaluate(`play.pause()`))
 			await(t, ctx, `play.state.runs[0]?.recording.verdict === "ok" && document.querySelectorAll("#runs .cluster").length === 1`)
 			picture(t, ctx, "loaded-"+name)
 		})
@@ -136,10 +135,9 @@ func TestWebAssemblyMatchesNativeRuns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		var there string
 		script := fmt.Sprintf(`play.call("run", {link: %q}).then((r) => r.fingerprint)`, l)
 		limited, stop := context.WithTimeout(ctx, 10*time.Minute) // a crashed tab never responds
-		err = chromedp.Run(limited, chromedp.Evaluate(script, &there, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
+		there, err := chromedp.Run(limited, chromedp.Evaluate[string](script, chromedp.EvalAwaitPromise))
 		stop()
 		if err != nil {
 			t.Fatalf("%v: %v", l, err)

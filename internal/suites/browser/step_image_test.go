@@ -16,16 +16,16 @@ import (
 // saveImage uses the Save menu, and returns the contents of the downloaded file.
 func saveImage(t *testing.T, ctx context.Context, format string) []byte {
 	t.Helper()
-	do(t, ctx, chromedp.Evaluate(`window.saved = "";
+	do(t, ctx, evaluate(`window.saved = "";
 		play.showTools(true);
 		URL.createObjectURL = (blob) => {
 			const reader = new FileReader();
 			reader.onload = () => { window.saved = reader.result.split(",")[1]; };
 			reader.readAsDataURL(blob);
 			return "data:,";
-		}; 0`, nil),
-		chromedp.Click("#save summary", chromedp.ByQuery),
-		chromedp.Click(`[data-save="`+format+`"]`, chromedp.ByQuery),
+		}`),
+		chromedp.Click(chromedp.CSS("#save summary")),
+		chromedp.Click(chromedp.CSS(`[data-save="`+format+`"]`)),
 		poll(`window.saved !== ""`))
 	return ask[struct{ File []byte }](t, ctx, `({File: window.saved})`).File
 }
@@ -66,9 +66,8 @@ func TestStepModeSavesFigures(t *testing.T) {
 		if _, err := png.Decode(bytes.NewReader(image)); err != nil {
 			t.Errorf("%s: %v", link, err)
 		}
-		keep(t, ctx, "saved-"+strings.ReplaceAll(link, "/", "-"), func(picture *[]byte) []chromedp.Action {
-			*picture = image
-			return nil
+		keep(t, ctx, "saved-"+strings.ReplaceAll(link, "/", "-"), func(context.Context, *chromedp.Target) ([]byte, error) {
+			return image, nil
 		})
 		if all := complaints(); len(all) > 0 {
 			t.Error(all)
@@ -78,7 +77,7 @@ func TestStepModeSavesFigures(t *testing.T) {
 
 func TestStepImagesContainEveryIndex(t *testing.T) {
 	ctx, _ := openSteps(t, "figure-8")
-	do(t, ctx, chromedp.Evaluate(`play.call("step.catalogue").then(async ({ examples }) => {
+	do(t, ctx, evaluate(`play.call("step.catalogue").then(async ({ examples }) => {
 		const long = { name: "long", protocol: "raft", text: "cluster n=3\nlog server=1 term=1 entries=(" + Array(40).fill(1) + ")" };
 		const images = [];
 		for (const { name, protocol, text } of [...examples, long]) {
@@ -87,7 +86,7 @@ func TestStepImagesContainEveryIndex(t *testing.T) {
 			images.push({ Name: name, Last: last, SVG: play.stepPicture(view).text });
 		}
 		window.images = images;
-	}); 0`, nil), poll(`Boolean(window.images)`))
+	})`), poll(`Boolean(window.images)`))
 	type image struct {
 		Name, SVG string
 		Last      int

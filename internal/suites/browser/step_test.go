@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
@@ -27,9 +26,9 @@ func openSteps(t *testing.T, link string) (ctx context.Context, complaints func(
 	ctx, cancelTime := context.WithTimeout(ctx, 5*time.Minute)
 	t.Cleanup(cancelTime)
 	said := make(chan string, 100)
-	chromedp.ListenTarget(ctx, func(event any) {
+	listen(t, ctx, func(event any) {
 		if e, thrown := event.(*runtime.EventExceptionThrown); thrown && len(said) < cap(said) {
-			said <- e.ExceptionDetails.Error()
+			said <- exceptionText(e)
 		}
 	})
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate(server.URL+"/#step/"+link), visible("#step .spot"))
@@ -47,12 +46,12 @@ const (
 )
 
 // stepped waits until the page shows a step position, such as "2 of 18".
-func stepped(where string) chromedp.Action {
+func stepped(where string) chromedp.Action[chromedp.Void] {
 	return poll(`document.querySelector(".step-where")?.textContent === "` + where + `"`)
 }
 
 // clickOn clicks the step-mode button with the given text or label, even if the button is still moving.
-func clickOn(label string) chromedp.Action {
+func clickOn(label string) chromedp.Action[chromedp.Void] {
 	return poll(fmt.Sprintf(`[...document.querySelectorAll("#step button")].filter(b => b.checkVisibility() && (b.ariaLabel || b.textContent).includes(%q)).slice(0, 1).some(b => !b.click())`, label))
 }
 
@@ -60,7 +59,7 @@ func clickOn(label string) chromedp.Action {
 func wantLogs(t *testing.T, ctx context.Context, terms ...string) {
 	t.Helper()
 	for i, want := range terms {
-		if err := chromedp.Run(ctx, poll(fmt.Sprintf(`%s.includes("S%d: %s (")`, logs, i+1, want))); err != nil {
+		if err := chromedp.Do(ctx, poll(fmt.Sprintf(`%s.includes("S%d: %s (")`, logs, i+1, want))); err != nil {
 			t.Fatalf("the log of S%d is not %s: %s", i+1, want, ask[string](t, ctx, logs))
 		}
 	}
@@ -78,7 +77,7 @@ func TestFigure8MatchesPaper(t *testing.T) {
 		{42, []string{"1 2 4", "1 2", "1 2", "1", "1 3"}},
 		{68, []string{"1 3", "1 3", "1 3", "1 3", "1 3 5"}}, // the paper omits the leader's entry for term 5
 	} {
-		do(t, ctx, chromedp.Evaluate(fmt.Sprintf(`location.hash = "step/figure-8/%d"`, part.moment), nil))
+		do(t, ctx, evaluate(fmt.Sprintf(`location.hash = "step/figure-8/%d"`, part.moment)))
 		wantLogs(t, ctx, part.terms...)
 	}
 }
@@ -90,7 +89,7 @@ func TestStepThroughFigure8(t *testing.T) {
 		t.Fatal(err)
 	}
 	ctx, complaints := openSteps(t, "figure-8-overwritten")
-	shootStep(t, ctx, "step-begin")
+	picture(t, ctx, "step-begin")
 	length := ask[string](t, ctx, `document.querySelector(".step-where").textContent.split(" ")[2]`)
 	do(t, ctx, chromedp.KeyEvent(kb.Enter), stepped("7 of "+length))
 	if got := ask[string](t, ctx, told); got != "The election timer on S1 expires. S1 becomes candidate in term 4 and sends a request for a vote in term 4 to all other servers." {
@@ -103,17 +102,16 @@ func TestStepThroughFigure8(t *testing.T) {
 	}
 	do(t, ctx, stepped("17 of "+length))
 	wantLogs(t, ctx, "1 2 4", "1 2", "1 2", "1", "1 3") // (c) in the paper
-	shootStep(t, ctx, "step-middle")
-	do(t, ctx, chromedp.Evaluate(`for (let i = 17; i < `+length+`; i++) document.body.dispatchEvent(new KeyboardEvent("keydown", {key: "Enter", bubbles: true}))`, nil), stepped(length+" of "+length))
-	shootStep(t, ctx, "step-end")
+	picture(t, ctx, "step-middle")
+	do(t, ctx, evaluate(`for (let i = 17; i < `+length+`; i++) document.body.dispatchEvent(new KeyboardEvent("keydown", {key: "Enter", bubbles: true}))`), stepped(length+" of "+length))
+	picture(t, ctx, "step-end")
 	wantLogs(t, ctx, "1 2 4", "1 3 5", "1 3 5", "1 3 5", "1 3 5")
 	do(t, ctx, visible(`#step .spot[aria-label="S5: leader, term 5"]`))
-	var saved string
-	do(t, ctx, chromedp.Evaluate(`new Promise(done => {
+	saved := ask[string](t, ctx, `new Promise(done => {
 		const make = URL.createObjectURL;
 		URL.createObjectURL = (blob) => { blob.text().then(done); return make.call(URL, blob); };
 		[...document.querySelectorAll(".step-files button")].find(b => b.textContent === "Save").click();
-	})`, &saved, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
+	})`, chromedp.EvalAwaitPromise)
 	if saved != string(file) {
 		t.Errorf("the saved trace differs from the original:\n%s", saved)
 	}
@@ -149,10 +147,10 @@ func TestStepExamples(t *testing.T) {
 	if got := ask[string](t, ctx, `document.querySelector('.step-invariants [data-holds="false"]').textContent`); !strings.Contains(got, "Leader Completeness") {
 		t.Errorf("the violated invariant is %q", got)
 	}
-	shootStep(t, ctx, "step-violation")
+	picture(t, ctx, "step-violation")
 	do(t, ctx, setValue(".step-example", "chosen-value-stands"),
 		poll(`document.querySelector(".step-protocol").value === "synod"`), chromedp.KeyEvent(kb.Enter), stepped("2 of 18"))
-	shootStep(t, ctx, "step-synod")
+	picture(t, ctx, "step-synod")
 	do(t, ctx, click("#mode-run"), poll(`play.state.runs.length === 1`), visible("#player"), click("#mode-step"), stepped("2 of 18"))
 	do(t, ctx, chromedp.KeyEvent("l"), hidden(".step-example"), click(".step-leave"), visible(".step-example"))
 	if all := complaints(); len(all) > 0 {
@@ -190,18 +188,18 @@ func TestStepModeManualDelivery(t *testing.T) {
 		poll(`document.querySelector(".step-dialog [role=alert]").textContent.includes("line 2: unknown command")`),
 		setValue(".step-dialog textarea", "# By hand.\ncluster n=2\ntimeout server=2\ndeliver"), click(`//dialog//button[text()="Open"]`),
 		hidden(".step-dialog"), stepped("1 of 6"))
-	do(t, ctx, chromedp.Evaluate(`(() => {
+	do(t, ctx, evaluate(`(() => {
 		const clipboard = new DataTransfer();
 		clipboard.setData("text", "cluster n=3 proposers=1\ndeliver from=1 to=2");
 		document.body.dispatchEvent(new ClipboardEvent("paste", {clipboardData: clipboard, bubbles: true}));
-	})()`, nil), stepped("1 of 2"))
+	})()`), stepped("1 of 2"))
 	if got := ask[string](t, ctx, `document.querySelector(".step-protocol").value`); got != "synod" {
 		t.Errorf("only synod has proposers, but the trace opens with %q", got)
 	}
 	for _, scheme := range []string{"light", "dark"} {
-		do(t, ctx, emulation.SetEmulatedMedia().WithFeatures([]*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}))
+		do(t, ctx, emulateMedia("prefers-color-scheme", scheme))
 		resize(t, ctx, 390, 844)
-		shootStep(t, ctx, "step-phone-"+scheme)
+		picture(t, ctx, "step-phone-"+scheme)
 	}
 	if width := ask[int](t, ctx, `document.documentElement.scrollWidth`); width > 390 {
 		t.Errorf("the page is %d pixels wide on a phone", width)
@@ -214,21 +212,14 @@ func TestStepModeManualDelivery(t *testing.T) {
 	}
 }
 
-func shootStep(t *testing.T, ctx context.Context, name string) {
-	t.Helper()
-	keep(t, ctx, name, func(picture *[]byte) []chromedp.Action {
-		return []chromedp.Action{chromedp.CaptureScreenshot(picture)}
-	})
-}
-
 func TestExamAnswerContainsLinksToRuns(t *testing.T) {
 	ctx, complaints := openSteps(t, "exam-raft/7")
 	do(t, ctx, poll(told+` === "Yes: S1, S2 or S5 can be elected."`))
-	shootStep(t, ctx, "answer")
+	picture(t, ctx, "answer")
 	do(t, ctx, poll(`!document.querySelectorAll(".step-answer a")[2].click()`), poll(`document.querySelector(".step-where").textContent.startsWith("6 of")`))
 	do(t, ctx, clickOn("Go to the end"), poll(told+`.includes("leader")`))
-	do(t, ctx, chromedp.Evaluate(`history.back()`, nil), stepped("7 of 8"))
-	do(t, ctx, chromedp.Evaluate(`location.hash = "step/raft/4/cluster+n=3;log+server=1+entries=(1,5);log+server=2+entries=(2,5);timeout+server=2"`, nil),
+	do(t, ctx, evaluate(`history.back()`), stepped("7 of 8"))
+	do(t, ctx, evaluate(`location.hash = "step/raft/4/cluster+n=3;log+server=1+entries=(1,5);log+server=2+entries=(2,5);timeout+server=2"`),
 		poll(`document.querySelector(".step-answer").textContent.includes("impossible")`))
 	if all := complaints(); len(all) > 0 {
 		t.Error(all)
@@ -238,8 +229,8 @@ func TestExamAnswerContainsLinksToRuns(t *testing.T) {
 // A granted vote and a rejection must differ in shape, so the test draws them with a pen that ignores colours.
 func TestRejectedVoteDiffersInShapeFromGrantedVote(t *testing.T) {
 	ctx, _ := openSteps(t, "raft/-1/cluster+n=3;timeout+server=3;drop;timeout+server=1;deliver+max=2")
-	shootStep(t, ctx, "refusal")
-	do(t, ctx, chromedp.Evaluate(`void play.call("step", { protocol: "raft", at: -1, trace: play.step.link().split(/[/?]/)[3].replaceAll("+", " ").replaceAll(";", "\n") }).then(({ view }) => {
+	picture(t, ctx, "refusal")
+	do(t, ctx, evaluate(`void play.call("step", { protocol: "raft", at: -1, trace: play.step.link().split(/[/?]/)[3].replaceAll("+", " ").replaceAll(";", "\n") }).then(({ view }) => {
 		const scene = play.stepScene(view);
 		const shapes = scene.messages.map((m) => {
 			const calls = [];
@@ -247,7 +238,7 @@ func TestRejectedVoteDiffersInShapeFromGrantedVote(t *testing.T) {
 			return String(calls);
 		});
 		window.drawn = new Set(shapes).size + " shapes: " + scene.types.map((kind) => kind.text);
-	})`, nil), poll(`window.drawn`))
+	})`), poll(`window.drawn`))
 	if got := ask[string](t, ctx, `window.drawn`); got != "2 shapes: rejection,RequestVoteReply" {
 		t.Error(got)
 	}

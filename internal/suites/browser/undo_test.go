@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 )
@@ -36,9 +37,11 @@ func TestUndoRemovesOneChangeAndKeepsTime(t *testing.T) {
 		awaitFaults(t, ctx, 3)
 		copied := visit(t, ask[string](t, ctx, `location.href`))
 		wantTime(t, copied, now)
-		do(t, ctx, page.BringToFront())
+		if _, err := chromedp.Call(ctx, page.BringToFront, cdp.Empty{}); err != nil {
+			t.Fatal(err)
+		}
 		for _, step := range []struct {
-			action chromedp.Action
+			action chromedp.Action[chromedp.Void]
 			faults int
 		}{
 			{click("#undo"), 2}, {click("#undo"), 1}, {click("#redo"), 2}, {evaluate(`history.back()`), 1},
