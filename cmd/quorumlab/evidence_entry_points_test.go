@@ -68,8 +68,10 @@ func playScript(t *testing.T, s lab.Scenario) {
 }
 
 func runStudy(t *testing.T, s lab.Scenario) {
-	_, err := comparison.Study{Scenario: s, Measure: []comparison.Measure{comparison.Availability}, Seeds: cmp.Or(s.Seeds, 20)}.Run(t.Context())
+	results, err := comparison.Study{Scenario: s, Measure: []comparison.Measure{comparison.Availability}, Seeds: cmp.Or(s.Seeds, 20)}.Run(t.Context())
 	require.NoError(t, err)
+	// The rest of the text names fields too, so it would hide a field that is silently ignored.
+	t.Log(regexp.MustCompile(`\w+\shad\sno\seffect`).FindAllString(results.String(), -1))
 }
 
 func runSweep(t *testing.T, s lab.Scenario) {
