@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/internal/options"
 	"quorumlab/lab/internal/swarm"
 	"quorumlab/linearizability"
 	"quorumlab/node"
@@ -52,6 +53,15 @@ func TestOnlyBuiltInRaftAndPaxosDrawNarrowProfile(t *testing.T) {
 	requested, err := namedSwarm().With("theme=narrow")
 	require.NoError(t, err)
 	assert.EqualValues(t, "narrow", themeOf(requested, custom))
+}
+
+// A promise can take longer than an election timeout, so Paxos needs back-off to elect a leader.
+func TestNarrowProfileLetsPaxosBackOff(t *testing.T) {
+	for _, seed := range narrowSeeds(50) {
+		plan, err := resolve(namedSwarm(), Paxos, seed)
+		require.NoError(t, err)
+		assert.Greater(t, options.PaxosConfig([]node.ID{1, 2, 3}, plan.Settings).MaxPatience, 1, "seed %d", seed)
+	}
 }
 
 // The profile must stage what it is meant to: a copy that ends the term of a Raft leader.
