@@ -30,6 +30,7 @@ var failedSubtest = regexp.MustCompile(`--- FAIL: TestOutside/\w+/(\w+/\d+|explo
 // protocols' invariants or the narrow profile.
 var missedByDefault = []string{
 	"chunk-ends-every-term",
+	"configuration-kept-after-truncation",
 	"refused-trial-promises",
 	"reports-of-an-earlier-configuration",
 	"sync-outlives-truncation",
