@@ -112,7 +112,9 @@ func (s *siblings) checkPublishes(route, mode string, mandatory bool) {
 	s.expect(s.last, "a", "b", "c")
 	s.expect(s.full, "a")
 	require.Equal(s, mode == "tx", publisher.IsClosed())
-	require.NoError(s, publisher.Close())
+	if mode != "tx" { // old releases of the client library cannot close a channel twice
+		require.NoError(s, publisher.Close())
+	}
 	require.Empty(s, returns, "a rejected message is not unroutable")
 }
 
