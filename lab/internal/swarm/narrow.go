@@ -51,7 +51,7 @@ func (sw *Swarm) narrowLinks() {
 	sw.Crash = Often{4 * s, s}
 	sw.NoPreVote = false       // a large batch of entries would start a new term every time
 	sw.FlexibleQuorums = false // a large promise can miss every ballot
-	sw.CandidateBackoff = true // without back-off, so can a promise of only 20 values
+	sw.CandidateBackoff = true // without back-off, a promise that outlasts the election timeout misses every ballot
 }
 
 // narrowFaults crashes a server for the last third of the fault phase, so that it may need a snapshot.
