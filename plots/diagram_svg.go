@@ -28,7 +28,7 @@ const (
 // Elements carry their label as a tooltip and their event number in a data-e attribute, if these
 // are set. Labels that do not fit are hidden by the CSS class "tight".
 func (d Diagram) SVG(width float64) []byte {
-	p := &diagramPainter{Diagram: d, scale: scale{d.Start, d.End, diagramGutter, width}, names: d.types()}
+	p := &diagramPainter{Diagram: d, scale: timeScale{d.Start, d.End, diagramGutter, width}, names: d.types()}
 	p.layout()
 	p.paint()
 	return p.out.Bytes()
@@ -56,7 +56,7 @@ const xmlHeader = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"
 type diagramPainter struct {
 	svgWriter
 	Diagram
-	scale scale
+	scale timeScale
 	names []string // message types
 
 	legend     [][]diagramSample // legend entries, by row
@@ -100,7 +100,7 @@ func (p *diagramPainter) layout() {
 
 // faultLanes assigns faults to lanes so that neither their bars nor their labels overlap. It also
 // returns the number of faults that did not fit.
-func faultLanes(faults []Band, s scale) (lanes []lane, unlabelled int) {
+func faultLanes(faults []Band, s timeScale) (lanes []lane, unlabelled int) {
 	var ends []float64
 next:
 	for _, f := range faults {
@@ -126,7 +126,7 @@ next:
 
 // callRows assigns calls to rows so that they do not overlap. It also returns the number of rows
 // used and the number of calls that did not fit.
-func callRows(calls []Call, s scale) (placed []placedCall, rows, hidden int) {
+func callRows(calls []Call, s timeScale) (placed []placedCall, rows, hidden int) {
 	var ends [maxCallRows]time.Duration
 next:
 	for _, c := range calls {

@@ -1,9 +1,12 @@
 package plots_test
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"time"
 
 	"quorumlab/plots"
@@ -57,6 +60,20 @@ func ExampleThroughputOverTime() {
 	figure := plots.ThroughputOverTime(crash("Raft", 4*time.Millisecond), crash("Paxos", 6*time.Millisecond))
 	fmt.Println(figure.Title)
 	// Output: Throughput over time: Raft, Paxos
+}
+
+// To reorder bars, reorder the points of a curve. Each point keeps its X, and therefore its name, its
+// error bar and its components.
+func ExampleAxis_reorderBars() {
+	chart := plots.Chart{
+		X:      plots.Axis{Names: []string{"log", "quorum", "lease"}},
+		Curves: []plots.Curve{{Style: plots.Bars, Points: []plots.Point{{X: 0, Y: 5}, {X: 1, Y: 4}, {X: 2, Y: 2}}}},
+	}
+	slices.SortFunc(chart.Curves[0].Points, func(a, b plots.Point) int { return cmp.Compare(a.Y, b.Y) })
+
+	svg, _ := plots.Slide("Read latency, fastest first", chart).SVG()
+	fmt.Println(regexp.MustCompile(`log|quorum|lease`).FindAllString(string(svg), -1))
+	// Output: [lease quorum log]
 }
 
 func ExampleDiagram() {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"gonum.org/v1/plot/vg"
 	"pgregory.net/rapid"
 )
 
@@ -84,3 +85,19 @@ func texts(t *testing.T, figure *Figure) string {
 		}
 	}
 }
+
+func heightOfFigure(t *testing.T, f *Figure) vg.Length {
+	t.Helper()
+	l, err := f.layOut()
+	require.NoError(t, err)
+	return l.height
+}
+
+func drawnTexts(t *testing.T, l layout) []drawnText {
+	t.Helper()
+	drawn, err := inspect(l)
+	require.NoError(t, err)
+	return drawn
+}
+
+func panelOf(c Chart) *panel { return Slide("", c).content().panels[0] }

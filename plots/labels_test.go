@@ -1,157 +1,141 @@
 package plots
 
 import (
-	"flag"
 	"fmt"
-	"maps"
-	"math"
 	"math/rand/v2"
-	"path/filepath"
-	"strings"
+	"regexp"
+	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"gonum.org/v1/plot/vg"
+	"gonum.org/v1/plot/vg/recorder"
 
-	"quorumlab/internal/testing/legible"
 	"quorumlab/internal/testing/testflags"
 )
 
-var pictures = flag.String("pictures", "", "write the figures whose labels are checked to this directory")
-
-func checkLabels(t *testing.T, name string, f *Figure) {
+// valueLabels returns the texts that match the pattern, and those among them that an error bar, a
+// marker or an arrow crosses.
+func valueLabels(t *testing.T, f *Figure, pattern string) (drawn, crossed []string) {
 	t.Helper()
-	svg, err := f.SVG()
+	page, err := f.layOut()
 	require.NoError(t, err)
-	legible.Check(t, name, svg)
-	if *pictures != "" {
-		require.NoError(t, f.Save(filepath.Join(*pictures, name+".png")))
-	}
-}
-
-func TestLegibilityCheckFindsEachProblem(t *testing.T) {
-	const svg = `<svg viewBox="0 0 200 100"><g transform="scale(1, -1) translate(0, -100)">
-		<path d="M0,0L30,0L30,20L0,20Z" style="fill:#C8C8C8" />
-		<text x="2" y="-5" transform="scale(1, -1)" style="font-size:11px">S3 down (was leader)</text>
-		<text x="180" y="-80" transform="scale(1, -1)" style="font-size:11px">too far</text>
-		<text x="50" y="-50" transform="scale(1, -1)" style="font-size:11px">level</text>
-		<text x="100" y="-50" transform="scale(1, -1)" style="font-size:11px">fine</text>
-		<g transform="rotate(90)"><text x="40" y="60" transform="scale(1, -1)" style="font-size:11px">upright</text></g>
-	</g></svg>`
-	problems, err := legible.Problems([]byte(svg))
-	require.NoError(t, err)
-	assert.Equal(t, []string{`"S3 down (was leader)" does not fit inside its box`, `"too far" extends beyond the page`, `"upright" overlaps "level"`}, problems)
-}
-
-func TestRunFigureLabelsAreLegible(t *testing.T) {
-	all := clusterFigures()
-	maps.Copy(all, figures(leaderCrash("Raft", 400), leaderCrash("Paxos", 300)))
-	for name, f := range all {
-		checkLabels(t, name, f)
-	}
-}
-
-// generator creates random figures with labels and values that are hard to lay out.
-type generator struct{ *rand.Rand }
-
-func (g generator) oneOf(texts ...string) string { return texts[g.IntN(len(texts))] }
-
-func (g generator) name() string {
-	return g.oneOf("on", "3", "leader", "quorum reads", "lognormal(20ms,0.5)", "Viewstamped Replication (revisited)",
-		"partition,start=1s,end=3s,side=leader,direction=inward;crash,start=2s,end=2500ms,target=follower")
-}
-
-func (g generator) label() string {
-	return g.oneOf("", "servers", "p99 latency (ms)", "longest time without an answer, mean of the runs (ms)",
-		"p99.9 time from publish to acknowledgement, for the consumers in the furthest region (ms)")
-}
-
-func (g generator) xAxis() (x Axis, positions []float64) {
-	x.Label = g.label()
-	kind, factor := g.IntN(3), math.Pow10(g.IntN(7)-3)
-	for i := range 1 + g.IntN(12) {
-		switch kind {
-		case 0:
-			x.Names = append(x.Names, g.name())
-			positions = append(positions, float64(i))
-		case 1:
-			positions = append(positions, factor*float64(i+1))
-		case 2:
-			x.Log = true
-			positions = append(positions, factor*math.Pow(2.5, float64(i)))
-		}
-	}
-	if kind > 0 {
-		x.Ticks = positions
-	}
-	return x, positions
-}
-
-func (g generator) curve(name string, positions []float64, scale, growth float64, parts int) Curve {
-	c := Curve{Name: name, Style: Marked, Parts: make([]Curve, parts)}
-	for i, x := range positions {
-		y := scale * math.Pow(growth, float64(i)/float64(len(positions))) * (1 + g.Float64())
-		band := Range{x, 0.9 * y, y * (1 + g.Float64()/2)}
-		switch g.IntN(12) {
-		case 0:
-			y = math.NaN()
-		case 1:
-			c.AtLeast = append(c.AtLeast, x)
-		case 2:
-			c.Overloaded = append(c.Overloaded, x)
-			y = math.NaN()
-		}
-		c.Points = append(c.Points, Point{x, y})
-		c.Band = append(c.Band, band)
-		for p := range c.Parts {
-			share := g.Float64() / 2
-			if p == parts-1 {
-				share = 1
+	c := &recordingCanvas{page: page}
+	page.draw(c)
+	var dots []vg.Point
+	var width vg.Length
+	for _, action := range c.Actions {
+		switch a := action.(type) {
+		case *recorder.SetLineWidth:
+			width = a.Width
+		case *recorder.Stroke:
+			if hairline < width && width < lineWidth { // excludes the grid and the curves' lines
+				dots = append(dots, dotsAlong(a.Path)...)
 			}
-			name := []string{"network", "disk", "waiting behind other work", "clients finding the leader"}[p%4] + strings.Repeat("'", p/4)
-			c.Parts[p] = Curve{Name: name, Series: 2 * p, Points: append(c.Parts[p].Points, Point{x, share * y})}
-			y -= share * y
+		case *recorder.Fill:
+			if slices.ContainsFunc(a.Path, func(part vg.PathComp) bool { return part.Type == vg.ArcComp }) {
+				dots = append(dots, dotsAlong(a.Path)...)
+			}
 		}
 	}
-	return c
+	isLabel := regexp.MustCompile("^(" + pattern + ")$").MatchString
+	for _, label := range drawnTexts(t, page) {
+		if !isLabel(label.text) {
+			continue
+		}
+		drawn = append(drawn, label.text)
+		label.box.Min.Y += descent * label.face.Font.Size // digits end at the baseline
+		if slices.ContainsFunc(dots, func(dot vg.Point) bool { return intersect(label.box, vg.Rectangle{Min: dot, Max: dot}) }) {
+			crossed = append(crossed, label.text)
+		}
+	}
+	return drawn, crossed
 }
 
-func (g generator) figure() *Figure {
-	x, positions := g.xAxis()
-	protocols := []string{"Raft", "Paxos", g.name(), "etcd"}[:1+g.IntN(4)]
-	var faults []Band
-	if g.IntN(4) == 0 && len(x.Names) == 0 {
-		x = Axis{Label: x.Label, Min: -0.5, Max: 3}
-		positions = []float64{-0.2, 1, 2}
-		faults = []Band{
-			{End: time.Duration(g.IntN(3000)) * time.Millisecond, Label: g.name()},
-			{Start: time.Second, End: 2 * time.Second, Label: g.name()},
+// dotsAlong samples the lines of a path, and the extreme points of its circles.
+func dotsAlong(path vg.Path) (dots []vg.Point) {
+	for i, part := range path {
+		switch r := part.Radius; part.Type {
+		case vg.LineComp:
+			from := path[i-1].Pos
+			steps := 1 + int(gap(from, part.Pos))
+			for step := range steps + 1 {
+				dots = append(dots, from.Add(part.Pos.Sub(from).Scale(vg.Length(step)/vg.Length(steps))))
+			}
+		case vg.ArcComp:
+			for _, offset := range []vg.Point{{X: r}, {X: -r}, {Y: r}, {Y: -r}} {
+				dots = append(dots, part.Pos.Add(offset))
+			}
 		}
 	}
-	var charts []Chart
-	by := 1 + g.IntN(4)
-	for measure := range 1 + g.IntN(3) {
-		scale, growth, parts := math.Pow10(g.IntN(8)-2), math.Pow10(g.IntN(3)), g.IntN(2)*(1+g.IntN(8))
-		y := Axis{Label: g.label() + strings.Repeat(".", measure), Log: growth == 100}
-		for range by {
-			chart := Chart{X: x, Y: y, Faults: faults}
-			if by > 1 {
-				chart.Heading = "faults=" + g.name()
-			}
-			for _, name := range protocols {
-				chart.Curves = append(chart.Curves, g.curve(name, positions, scale, growth, parts))
-			}
-			charts = append(charts, chart)
-		}
-	}
-	f := Charts(g.label(), charts...)
-	f.Finding, f.Caption = g.label(), g.name()
-	return f
+	return dots
 }
 
-func TestGeneratedChartLabelsAreLegible(t *testing.T) {
-	for seed := range uint64(testflags.Amount(5, 80)) {
-		checkLabels(t, fmt.Sprint("seed-", seed), generator{rand.New(rand.NewPCG(seed, 0))}.figure())
+func TestLabelsMoveAwayFromErrorBarsInPaperColumn(t *testing.T) {
+	raft := Curve{
+		Name: "Raft", Style: Marked, Points: []Point{{100, 130}, {200, 240}, {400, 524}},
+		Band:   []Range{{100, 92, 164}, {200, 214, 272}, {400, 428, 640}},
+		Labels: []Label{{Point{100, 130}, "130"}, {Point{400, 524}, "524"}},
+	}
+	paxos := Curve{
+		Name: "Paxos", Style: Marked, Points: []Point{{100, 128}, {200, 262}, {400, 443}},
+		Band:   []Range{{100, 83, 168}, {200, 208, 318}, {400, 396, 493}},
+		Labels: []Label{{Point{100, 128}, "128"}, {Point{400, 443}, "443"}},
+	}
+	x := Axis{Label: "election timeout (ms)", Ticks: []float64{100, 200, 400}}
+	f := Slide("title", Chart{X: x, Y: Axis{Label: "outage (ms)"}, Curves: []Curve{raft, paxos}})
+	require.NoError(t, f.SetSize(85, 65))
+	require.NoError(t, f.SetRange("y", 0, 600))
+	drawn, crossed := valueLabels(t, f, "130|524|128|443")
+	assert.Len(t, drawn, 4)
+	assert.Empty(t, crossed)
+}
+
+// chartWithIntervals returns a chart whose values lie between 101 and 199 and are not multiples of
+// five, so that no value label looks like a tick label.
+func (g generator) chartWithIntervals(styles ...CurveStyle) (chart Chart) {
+	for i := range 1 + g.IntN(4) {
+		curve := Curve{Name: fmt.Sprint("curve ", i), Style: styles[g.IntN(len(styles))]}
+		for x := range 3 {
+			p := Point{float64(x), float64(101 + 5*g.IntN(20) + g.IntN(4))}
+			curve.Points = append(curve.Points, p)
+			curve.Band = append(curve.Band, Range{p.X, p.Y - 40*g.Float64(), p.Y + 60*g.Float64()})
+			if g.IntN(2) == 0 {
+				curve.Labels = append(curve.Labels, Label{p, fmt.Sprint(p.Y)})
+			}
+			if g.IntN(8) == 0 {
+				curve.AtLeast = append(curve.AtLeast, p.X)
+			}
+		}
+		chart.Curves = append(chart.Curves, curve)
+	}
+	return chart
+}
+
+func TestNoValueLabelIsCrossed(t *testing.T) {
+	for seed := range uint64(testflags.Amount(1, 30)) {
+		g := generator{rand.New(rand.NewPCG(seed, 2))}
+		points, bars := g.chartWithIntervals(Marked, Marked, Line, Dots, Rings), g.chartWithIntervals(Bars)
+		bars.X.Names = []string{"a", "b", "c"}
+		categories, stacked := g.chartWithIntervals(Marked), g.chartWithIntervals(Bars)
+		categories.X, stacked.X = bars.X, bars.X
+		for i, c := range stacked.Curves {
+			part := Curve{Name: "part"}
+			for _, p := range c.Points {
+				part.Points = append(part.Points, Point{p.X, p.Y / 2})
+			}
+			stacked.Curves[i].Parts = []Curve{part, {Name: "rest", Series: 1, Points: part.Points}}
+		}
+		for kind, f := range map[string]*Figure{
+			"points": Slide("title", points), "categories": Slide("title", categories), "bars": Slide("title", bars),
+			"stacked": Slide("title", stacked), "stacked chart": Charts("title", stacked),
+		} {
+			for _, s := range []size{{}, paperColumn} {
+				f.size = s
+				_, crossed := valueLabels(t, f, `(≥ )?1\d[1-46-9]`)
+				assert.Empty(t, crossed, "%s, seed %d, size %v", kind, seed, s)
+			}
+		}
 	}
 }

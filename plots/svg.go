@@ -92,17 +92,17 @@ func (w *svgWriter) escape(text string) {
 // tenths formats x with at most one decimal place.
 func tenths(x float64) string { return strconv.FormatFloat(math.Round(x*10)/10, 'f', -1, 64) }
 
-// scale converts times to x coordinates.
-type scale struct {
+// timeScale converts times to x coordinates.
+type timeScale struct {
 	start, end time.Duration
 	left, wide float64 // x coordinate of start, and width of the time range
 }
 
 // at returns the x coordinate of time t, clamped to the visible time range.
-func (s scale) at(t time.Duration) float64 {
+func (s timeScale) at(t time.Duration) float64 {
 	t = min(max(t, s.start), s.end)
 	return s.left + s.wide*float64(t-s.start)/float64(max(s.end-s.start, 1))
 }
 
 // has reports whether the period from start to end overlaps the visible time range.
-func (s scale) has(start, end time.Duration) bool { return end >= s.start && start <= s.end }
+func (s timeScale) has(start, end time.Duration) bool { return end >= s.start && start <= s.end }

@@ -1,73 +1,68 @@
 package plots
 
-import "time"
+import (
+	"math"
 
-// maxMarks is the maximum number of operations to plot. More markers would be slow to draw and
+	"gonum.org/v1/plot/plotter"
+)
+
+// maxMarks is the maximum number of markers to draw for one curve. More would be slow to draw and
 // would only hide each other.
 const maxMarks = 5000
 
-// thin downsamples operations to at most limit. To preserve outliers and rare outcomes, it divides
-// the run into short intervals and keeps the fastest and slowest operation for each outcome in each
-// interval. The remaining operations are sampled evenly.
-func thin(operations []Operation, end time.Duration, limit int) []Operation {
-	if len(operations) <= limit {
-		return operations
+// thin downsamples points to at most limit. To preserve outliers, it divides the x axis into short
+// intervals and keeps the lowest and highest point in each. The remaining points are sampled evenly.
+func thin(points plotter.XYs, limit int) plotter.XYs {
+	if len(points) <= limit {
+		return points
 	}
-	// Choose the number of time intervals so that outliers use at most half of the limit. Each
-	// interval keeps its fastest and slowest operation for each of the three outcomes.
-	columns := limit / (2 * 2 * len(outcomes))
-	keep := make([]bool, len(operations))
-	for _, i := range extremes(operations, end, columns) {
-		keep[i] = true
-	}
-	budget, others := limit, len(operations)
-	for _, kept := range keep {
-		if kept {
+	keep := make([]bool, len(points))
+	budget, others := limit, len(points)
+	for _, i := range extremes(points, max(limit/8, 1)) { // outliers use at most a quarter of the limit
+		if !keep[i] {
+			keep[i] = true
 			budget--
 			others--
 		}
 	}
-	thinned := make([]Operation, 0, limit)
+	thinned := make(plotter.XYs, 0, limit)
 	seen := 0
-	for i, operation := range operations {
+	for i, xy := range points {
 		if !keep[i] {
-			// Sample evenly, by keeping n*budget/others of the first n remaining operations.
+			// Sample evenly, by keeping n*budget/others of the first n remaining points.
 			keep[i] = (seen+1)*budget/others > seen*budget/others
 			seen++
 		}
 		if keep[i] {
-			thinned = append(thinned, operation)
+			thinned = append(thinned, xy)
 		}
 	}
 	return thinned
 }
 
-// extremes returns the indexes of the fastest and slowest operation for each outcome in each
-// interval. The result may contain duplicates.
-func extremes(operations []Operation, end time.Duration, columns int) []int {
-	type cell struct {
-		column  int
-		outcome Outcome
-	}
-	type pair struct{ fastest, slowest int }
-	pairs := make(map[cell]pair)
-	for i, operation := range operations {
-		at := cell{int(float64(columns) * float64(endOf(operation)) / float64(max(end, 1))), validOutcome(operation.Outcome)}
-		best, known := pairs[at]
-		if !known {
-			best = pair{i, i}
+// extremes returns the indexes of the lowest and highest point in each of the given number of equal
+// intervals. The result may contain duplicates.
+func extremes(points plotter.XYs, intervals int) (indexes []int) {
+	left, right, _, _ := plotter.XYRange(points)
+	width := max(right-left, math.SmallestNonzeroFloat64)
+	type pair struct{ lowest, highest int }
+	pairs := make([]*pair, intervals)
+	for i, xy := range points {
+		interval := min(int(float64(intervals)*((xy.X-left)/width)), intervals-1)
+		best := pairs[interval]
+		switch {
+		case best == nil:
+			pairs[interval] = &pair{i, i}
+		case xy.Y < points[best.lowest].Y:
+			best.lowest = i
+		case xy.Y > points[best.highest].Y:
+			best.highest = i
 		}
-		if operation.Latency < operations[best.fastest].Latency {
-			best.fastest = i
-		}
-		if operation.Latency > operations[best.slowest].Latency {
-			best.slowest = i
-		}
-		pairs[at] = best
 	}
-	indices := make([]int, 0, 2*len(pairs))
-	for _, found := range pairs {
-		indices = append(indices, found.fastest, found.slowest)
+	for _, best := range pairs {
+		if best != nil {
+			indexes = append(indexes, best.lowest, best.highest)
+		}
 	}
-	return indices
+	return indexes
 }

@@ -10,9 +10,9 @@ func queueFigure(m *mqjudge.Record, run plots.Run) *plots.Figure {
 	gauge := func(heading, label string, all []mqjudge.Series) plots.Gauge {
 		g := plots.Gauge{Heading: heading, Label: label}
 		for _, s := range all {
-			readings := make([]plots.Reading, len(s.At))
+			readings := []plots.Reading{{}} // every series is zero until its first change
 			for i, at := range s.At {
-				readings[i] = plots.Reading{At: at, Value: float64(s.To[i])}
+				readings = append(readings, plots.Reading{At: at, Value: float64(s.To[i])})
 			}
 			g.Series = append(g.Series, plots.GaugeSeries{Name: s.Name, Readings: readings})
 		}

@@ -27,10 +27,12 @@ func sweepArtifacts(s lab.Scenario, p lab.Protocol, spreads []lab.Spread, firstS
 	f := plots.Spreads(fmt.Sprintf("%s (variation between seeds, %s)", titleOf(s), cmp.Or(p.Family, p.Name)),
 		plots.Axis{Label: "per-run latency, longest response gap and time to first leader", Names: names},
 		plots.Axis{Label: "time (ms)", Log: true}, plots.Boxes, spread)
-	f.Caption = "Latencies and response gaps exclude operations invoked before the first leader was elected. " +
-		"For an operation without a response, the latency is the time that the client waited. " +
-		"Each percentile excludes runs in which fewer than five operations exceed it.\n" +
-		fmt.Sprintf("%d seeds: %s", seeds, shell.WithoutPath(command))
+	f.Caption = fmt.Sprintf("%d seeds: %s", seeds, shell.WithoutPath(command))
+	f.Notes = []string{
+		"Latencies and response gaps exclude operations invoked before the first leader was elected.",
+		"For an operation without a response, the latency is the time that the client waited.",
+		"Each percentile excludes runs in which fewer than five operations exceed it.",
+	}
 	name := fmt.Sprintf("seeds-from-%d", firstSeed)
 	return []lab.Artifact{{Name: name + ".png", Write: f.Save}, {Name: name + ".svg", Write: f.Save}, {Name: name + ".pdf", Write: f.Save}}
 }

@@ -83,6 +83,7 @@ func TestGalleryPartitions(t *testing.T) {
 func TestGalleryBurst(t *testing.T) {
 	results := gallery(t, comparison.Study{
 		Title:    "On a slow link, Raft recovers from a burst much sooner than Paxos",
+		Subtitle: "After 60 writes, clients wait for 2705 ms with Raft, and for at least 39455 ms with Paxos",
 		Scenario: slowLink(t),
 		Vary:     comparison.VaryFunc("writes in the burst", addBurst, 5, 10, 20, 30, 40, 50, 60),
 		Measure:  []comparison.Measure{comparison.LongestGap},
@@ -147,6 +148,7 @@ func TestGalleryDistance(t *testing.T) {
 // adding clients only increases latency.
 func TestGallerySaturation(t *testing.T) {
 	results := gallery(t, comparison.Study{
+		Subtitle: "Throughput saturates at 1665 operations/s, after which more clients only add latency",
 		Scenario: with(t, lab.Scenario{}, "cpu=200us", "sync=100us", "think=0s", "batching=off", "duration=1s"),
 		Vary:     comparison.Vary("clients", 1, 2, 4, 8, 16, 32, 64),
 		Measure:  []comparison.Measure{comparison.Throughput, comparison.P50},

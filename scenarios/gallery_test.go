@@ -27,6 +27,7 @@ import (
 	"quorumlab/internal/testing/legible"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
+	"quorumlab/plots"
 	"quorumlab/scenarios/comparison"
 )
 
@@ -57,10 +58,14 @@ func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	s.Seeds = cmp.Or(s.Seeds, 20)
 	if testflags.Given("seed") || testflags.Given("seeds") {
 		s.FirstSeed, s.Seeds = firstSeed(), max(3, cmp.Or(testflags.Seeds, s.Seeds))
+		s.Subtitle = "" // it quotes the results of the usual seeds
 		return comparison.Test(t, s)
 	}
 	results := comparison.Test(t, s)
 	results.Command = fmt.Sprintf("go test ./scenarios -run %s -artifacts", t.Name())
+	if testflags.Slow() || *update {
+		assertQuotedValuesAreLabelled(t, s.Subtitle, results.Figure())
+	}
 	kept := 0
 	for _, picture := range append(results.Views(), comparison.Picture{Figure: results.Figure()}) {
 		svg, err := picture.Figure.SVG()
@@ -76,6 +81,22 @@ func gallery(t *testing.T, s comparison.Study) *comparison.Results {
 	}
 	assert.Equal(t, 1+len(galleryViews[t.Name()]), kept, "the study does not produce every figure in galleryViews")
 	return results
+}
+
+var quotedValue = regexp.MustCompile(`(\d+) (ms|operations/s)`)
+
+// assertQuotedValuesAreLabelled checks the measurements in a subtitle that the author wrote, because a
+// study labels a point only if the subtitle quotes its value.
+func assertQuotedValuesAreLabelled(t *testing.T, subtitle string, f *plots.Figure) {
+	var labels []string
+	for _, curve := range f.Charts[0].Curves {
+		for _, l := range curve.Labels {
+			labels = append(labels, strings.TrimPrefix(l.Text, "≥ "))
+		}
+	}
+	for _, match := range quotedValue.FindAllStringSubmatch(subtitle, -1) {
+		assert.Contains(t, labels, match[1], "the subtitle must quote a measured value")
+	}
 }
 
 // skipUnlessRequested keeps the gallery out of the default test suite.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/measure/stats"
+	"quorumlab/internal/text/chartcsv"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/table"
 )
@@ -336,7 +337,7 @@ func (t *Table) RunsCSV() []byte {
 	heading := collect(t.variables(), Variable.csvHeading)
 	heading = append(heading, "protocol", "seed")
 	for _, m := range s.Measure {
-		heading = append(heading, cell(withUnit(m.name, t.unitOf(m))))
+		heading = append(heading, chartcsv.Text(withUnit(m.name, t.unitOf(m))))
 	}
 	lines := [][]string{slices.Concat(heading, []string{"at least", "left out"}, t.recoveryHeadings())}
 	for i, name := range t.pointNames() {
@@ -350,9 +351,9 @@ func (t *Table) RunsCSV() []byte {
 		for seed, o := range t.outcomesAt(position, protocol) {
 			var line []string
 			for _, v := range t.variables() {
-				line = append(line, cell(name.Settings[v.name]))
+				line = append(line, chartcsv.Text(name.Settings[v.name]))
 			}
-			line = append(line, cell(name.Protocol), strconv.FormatUint(t.plan.seedOf(seed, protocol), 10))
+			line = append(line, chartcsv.Text(name.Protocol), strconv.FormatUint(t.plan.seedOf(seed, protocol), 10))
 			why := whyAll
 			if why == "" && o.missesLeader {
 				why = faultsMissed
@@ -360,7 +361,7 @@ func (t *Table) RunsCSV() []byte {
 			lines = append(lines, slices.Concat(line, o.cells(s.Measure, isWithheld), []string{why}, t.recoveryCells(i, o)))
 		}
 	}
-	return csvOf(lines)
+	return chartcsv.Table(lines)
 }
 
 // cells returns a CSV cell for the value of each metric, followed by a cell that lists the metrics
@@ -381,23 +382,23 @@ func (o *outcome) cells(measures []Measure, isWithheld []bool) (cells []string) 
 			bounds = append(bounds, m.name)
 		}
 	}
-	return append(cells, cell(strings.Join(bounds, "; ")))
+	return append(cells, chartcsv.Text(strings.Join(bounds, "; ")))
 }
 
 // CSV returns the view's data in CSV format, with one row per point. The x column holds the
 // percentile for a distribution, the latency for a CDF, and the midpoint of the bin for a timeline.
 func (v View) CSV() []byte {
-	lines := [][]string{{"panel", "curve", "x axis", "x", "y axis", "y", "low", "high", "at least"}}
+	var points []chartcsv.Point
 	for _, panel := range v.Panels {
 		for _, c := range panel.Curves {
 			for _, p := range c.Points {
-				if panel.X.Labels != nil {
-					p.X = 100 * fractionOfNines(p.X)
-				}
-				line := []string{cell(panel.Heading), cell(c.Name), panel.X.Label, Number(p.X).text(), cell(panel.Y.Label)}
-				lines = append(lines, append(line, p.Y.text(), p.Low.text(), p.High.text(), strconv.FormatBool(p.AtLeast)))
+				points = append(points, chartcsv.Point{
+					Panel: panel.Heading, Curve: c.Name, AtLeast: p.AtLeast,
+					X: chartcsv.Value{Axis: panel.X.Label, Number: panel.X.Shown(p.X), Low: math.NaN(), High: math.NaN()},
+					Y: chartcsv.Value{Axis: panel.Y.Label, Number: float64(p.Y), Low: float64(p.Low), High: float64(p.High)},
+				})
 			}
 		}
 	}
-	return csvOf(lines)
+	return chartcsv.Encode("panel", points)
 }

@@ -68,12 +68,23 @@ func (t *Table) slide(name, title, subtitle string, charts ...plots.Chart) Pictu
 	if slices.ContainsFunc(charts, hasIntervals) {
 		seeds += ", 95 % confidence intervals"
 	}
-	f.Caption = fmt.Sprintf("%s %s.", t.Aspect.brief, seeds) + t.assumptions()
-	f.Description = strings.TrimSpace(t.Aspect.Setup + "\n" + t.options())
+	f.Caption = fmt.Sprintf("%s %s.", t.Aspect.brief, seeds) + t.choices()
+	f.Description = strings.TrimSpace(t.Aspect.Setup + "\n" + t.options() + t.assumptions())
 	return Picture{name, f}
 }
 
-// assumptions returns a newline and the footer line that states the CPU time, retry timeout and extensions.
+// choices returns the caption's sentences about the assumptions that are not defaults.
+func (t *Table) choices() (text string) {
+	if cost := study.CPUTimeOf(t.clusters); cost != "" {
+		text += " CPU time per message: " + cost + "."
+	}
+	if t.plain {
+		text += " Protocol extensions: off."
+	}
+	return text
+}
+
+// assumptions returns a newline and the line that states the CPU time, retry timeout and extensions.
 func (t *Table) assumptions() string {
 	switch {
 	case len(t.clusters) == 0:

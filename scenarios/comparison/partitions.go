@@ -27,7 +27,7 @@ var partitions = Aspect{
 		{Name: "leaders that lacked entries", Label: "leaders with missing entries"},
 	},
 	Trials:      100,
-	brief:       "5 servers, 8 clients, a 4 s network partition.",
+	brief:       "5 servers, 8 clients, election timeout of 150–300 ms, a 4 s network partition.",
 	measure:     measurePartition,
 	where:       func(which string) string { return "during the " + which + " partition" },
 	noun:        "partitions",

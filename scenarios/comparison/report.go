@@ -171,9 +171,8 @@ func (t *Table) Draw(dir string, seed uint64) (names []string, err error) {
 	for _, p := range t.Pictures() {
 		f := *p.Figure
 		f.Description += "\n" + shell.WithoutPath(t.Command(seed))
-		slide := f.Slides()[0]
 		for _, extension := range []string{".svg", ".png", ".pdf"} {
-			if err := outfile.Save(filepath.Join(dir, p.Name+extension), slide.Save); err != nil {
+			if err := outfile.Save(filepath.Join(dir, p.Name+extension), f.Save); err != nil {
 				return nil, err
 			}
 		}

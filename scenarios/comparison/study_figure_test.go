@@ -24,7 +24,6 @@ func saveForPaper(results *comparison.Results, path string) error {
 	return figure.Save(path)
 }
 
-// The guide quotes saveForPaper, for the results of TestTimeout.
 func TestSaveForPaper(t *testing.T) {
 	testflags.OnlySlow(t)
 	results := comparison.Test(t, comparison.Study{
@@ -57,15 +56,15 @@ func TestViewsAcceptSizeAndRange(t *testing.T) {
 		low, high float64
 	}{{"percentile", 50, 95}, {"time since", -0.1, 0.3}, {"latency", 5, 10}}
 	used := make(map[string]bool)
-	for _, view := range results.Views() {
+	for i, view := range results.Views() {
 		for _, r := range ranges {
-			figure := *view.Figure
+			figure := results.Views()[i].Figure
 			if err := figure.SetRange(r.axis, r.low, r.high); err != nil {
 				require.ErrorContains(t, err, "is unknown", view.Name)
 				continue
 			}
 			used[r.axis] = true
-			legible.CheckOnSlides(t, view.Name+", "+r.axis, &figure, figure.Caption, "outside the axis range")
+			legible.CheckOnSlides(t, view.Name+", "+r.axis, figure, figure.Caption, "outside the axis range")
 		}
 	}
 	assert.Len(t, used, len(ranges))

@@ -2,10 +2,11 @@ package canvas
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"image"
 	"image/color"
+	"image/draw"
+	"image/png"
 	"io"
 	"math"
 	"strconv"
@@ -26,6 +27,7 @@ type pdfCanvas struct {
 	document      *fpdf.Fpdf
 	width, height vg.Length
 	fonts         map[string]bool // fonts that have already been embedded
+	images        int             // the number of embedded images
 
 	// PDF draws a line of zero width as a hairline, whereas a vg.Canvas must omit it.
 	hidesLines bool
@@ -194,8 +196,19 @@ func (c *pdfCanvas) fillText(face font.Face, at vg.Point, line string) {
 	c.document.Text(at.X.Points(), (c.height - at.Y).Points(), strings.Map(basicPlane, line)) // fpdf measures y from the top
 }
 
-func (c *pdfCanvas) DrawImage(vg.Rectangle, image.Image) {
-	c.document.SetError(errors.New("images are not supported"))
+func (c *pdfCanvas) DrawImage(area vg.Rectangle, img image.Image) {
+	pixels := image.NewNRGBA(img.Bounds()) // fpdf cannot read a PNG file with 16 bits per channel
+	draw.Draw(pixels, pixels.Rect, img, img.Bounds().Min, draw.Src)
+	var file bytes.Buffer
+	c.document.SetError(png.Encode(&file, pixels))
+	c.images++
+	name, options := strconv.Itoa(c.images), fpdf.ImageOptions{ImageType: "PNG", AllowNegativePosition: true}
+	c.document.RegisterImageOptionsReader(name, options, &file)
+	c.Push()
+	c.document.SetAlpha(1, "Normal")
+	top, size := c.height-area.Max.Y, area.Size()
+	c.document.ImageOptions(name, area.Min.X.Points(), top.Points(), size.X.Points(), size.Y.Points(), false, options, 0, "")
+	c.Pop()
 }
 
 func (c *pdfCanvas) WriteTo(w io.Writer) (int64, error) {

@@ -39,7 +39,10 @@ func withPoint(curves []plots.Curve, name string, p plots.Point) []plots.Curve {
 // experiment follow the bars of the original measurement.
 func barChart(p study.Panel) plots.Chart {
 	p = withControlBars(p)
-	chart := plots.Chart{Heading: p.Heading, X: plots.Axis{Label: p.X.Label, Names: p.X.Names}, Y: yAxis(p.Y)}
+	chart := plots.Chart{Heading: p.Heading, X: plots.Axis{Label: p.X.Label, Names: p.X.Names}, Y: plots.Axis{Label: p.Y.Label}}
+	if strings.HasSuffix(p.Y.Label, "(%)") { // otherwise, the longest bar would look like 100%
+		chart.Y.Cover = []float64{min(slices.Max(covering(p.Y).Cover), 100)}
+	}
 	for _, c := range p.Curves {
 		curve := measured(c)
 		curve.Style = plots.Bars
@@ -84,6 +87,9 @@ func withControlBars(p study.Panel) study.Panel {
 			i := slices.IndexFunc(p.Curves, func(other study.Curve) bool { return other.Name == c.Name })
 			p.Curves[i].Points = append(p.Curves[i].Points, point)
 		}
+	}
+	for _, c := range p.Curves { // the order of the points is the order of the bars
+		slices.SortStableFunc(c.Points, func(a, b study.Point) int { return cmp.Compare(a.X, b.X) })
 	}
 	return p
 }

@@ -1,6 +1,8 @@
 package figure
 
 import (
+	"math"
+	"slices"
 	"time"
 
 	"quorumlab/internal/study"
@@ -15,22 +17,14 @@ func DrawView(t *study.Table, v study.View, command string) *plots.Figure {
 // Lines converts panels with densely sampled curves to line charts without markers.
 func Lines(panels []study.Panel) (charts []plots.Chart) {
 	for _, p := range panels {
-		chart := plots.Chart{
-			Heading: p.Heading,
-			X:       plots.Axis{Label: p.X.Label, Min: p.X.Min, Max: p.X.Max, Ticks: p.X.Ticks, Labels: p.X.Labels},
-			Y:       yAxis(p.Y),
-			Key:     p.Key,
-		}
+		chart := plots.Chart{Heading: p.Heading, X: xAxis(p), Y: yAxis(p, panels), Key: p.Key}
 		if p.CutsPeaks {
 			chart.CutPeaks, chart.Y.Max = true, p.Y.Max
 		}
-		if len(p.Y.Ticks) > 0 { // a cumulative distribution shows the metric on the x axis
-			chart.X = yAxis(p.X)
-		}
 		for _, c := range p.Curves {
+			c.Points, c.Labelled = withDistinctBounds(asShown(c.Points, p.X)), asShown(c.Labelled, p.X)
 			curve := measured(c)
 			curve.Style = plots.Line
-			curve.AtLeast = arrowPositions(c.Points, (p.X.Max-p.X.Min)/20)
 			chart.Curves = append(chart.Curves, curve)
 		}
 		chart.Curves = append(references(p), chart.Curves...) // keep the baseline behind the curves
@@ -42,18 +36,34 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 	return charts
 }
 
-// arrowPositions returns the x coordinates at which to draw the arrows that indicate lower bounds.
-// The arrows are at least distance apart, so that they do not overlap.
-func arrowPositions(points []study.Point, distance float64) (positions []float64) {
-	for i, p := range points {
-		// At a vertical edge of the step curve, an arrow would also appear to mark the exact value
-		// on its left as a lower bound, so skip that point.
-		followsExact := i > 0 && points[i-1].X == p.X && !points[i-1].AtLeast
-		if p.AtLeast && !followsExact && (len(positions) == 0 || p.X >= positions[len(positions)-1]+distance) {
-			positions = append(positions, p.X)
+func xAxis(p study.Panel) plots.Axis {
+	switch {
+	case p.X.IsNines:
+		return plots.Axis{Label: p.X.Label, Percentile: true, Cover: []float64{0, p.X.Shown(p.X.Max)}}
+	case len(p.Y.Ticks) > 0: // a cumulative distribution shows the metric on the x axis
+		return covering(p.X)
+	}
+	return plots.Axis{Label: p.X.Label, Cover: []float64{p.X.Min, p.X.Max}, Ticks: p.X.Ticks}
+}
+
+// asShown returns copies of the points, whose X values are the numbers that the axis shows.
+func asShown(points []study.Point, axis study.Axis) []study.Point {
+	points = slices.Clone(points)
+	for i := range points {
+		points[i].X = axis.Shown(points[i].X)
+	}
+	return points
+}
+
+// withDistinctBounds moves the second point of a vertical edge imperceptibly to the right if only one of
+// the two points is a lower bound. A mark identifies its point by X, and would otherwise apply to both.
+func withDistinctBounds(points []study.Point) []study.Point {
+	for i := 1; i < len(points); i++ {
+		if before := points[i-1]; points[i].X == before.X && points[i].AtLeast != before.AtLeast {
+			points[i].X = math.Nextafter(before.X, math.Inf(1))
 		}
 	}
-	return positions
+	return points
 }
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }

@@ -20,7 +20,7 @@ func TestArrowsStayBelowFaultLabel(t *testing.T) {
 			"slide": Slide("title", chart), "two rows": Slide("title", chart, chart), "charts": Charts("title", chart),
 		} {
 			points, page := shapesOf(t, f)
-			drawn := inspect(page)
+			drawn := drawnTexts(t, page)
 			i := slices.IndexFunc(drawn, func(d drawnText) bool { return d.text == "leader down" })
 			require.GreaterOrEqual(t, i, 0)
 			label := drawn[i].box

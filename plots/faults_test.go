@@ -16,7 +16,7 @@ import (
 // tenSeconds returns a plot with a ten-second time axis, and a canvas with a scale of one point
 // per 10 ms.
 func tenSeconds() (*draw.Canvas, *plot.Plot) {
-	p := newPlot()
+	p := plot.New()
 	p.X.Min, p.X.Max = 0, 10
 	return &draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: 1000, Y: 100}}}, p
 }
@@ -116,11 +116,11 @@ func TestFaultLabelsDoNotOverlap(t *testing.T) {
 func TestRepeatedFaultsAreGroupedUnderOneLabel(t *testing.T) {
 	canvas, p := tenSeconds()
 	var faults []Band
-	for i := range 2 * (slideLanes + 1) {
+	for i := range 2 * (maxSlideLanes + 1) {
 		start := time.Duration(500+i/2*2000+i%2*200) * time.Millisecond
 		faults = append(faults, Band{Start: start, End: start + 100*time.Millisecond, Label: fmt.Sprint("crash S", i/2+1)})
 	}
-	bars, _ := arrangeOnSlide(faults, canvas, p, slideLanes)
+	bars, _ := arrangeOrCount(faults, canvas, p, maxSlideLanes)
 	var labels []string
 	for _, b := range bars {
 		labels = append(labels, b.label)
@@ -145,7 +145,7 @@ func TestLabelIsInsideOrAboveItsBar(t *testing.T) {
 		var recorded recorder.Canvas
 		canvas.Canvas = &recorded
 		fault := Band{Start: time.Second, End: time.Second + length, Label: "2 random followers down"}
-		lanesBlock(arrangeOnSlide([]Band{fault}, canvas, p, slideLanes)).draw(*canvas)
+		lanesBlock(arrangeOrCount([]Band{fault}, canvas, p, maxSlideLanes)).draw(*canvas)
 		var barTop, baseline vg.Length
 		for _, action := range recorded.Actions {
 			switch action := action.(type) {
@@ -164,7 +164,10 @@ func TestShortLegendNeedsNoExtraVerticalSpace(t *testing.T) {
 	run.Operations = []Operation{{Latency: time.Millisecond, Outcome: OK}}
 	run.Faults = []Band{{End: time.Second, Label: "S1 down"}}
 	f := LatencyOfRuns(run, run)
-	require.Zero(t, f.prepared().slide.layOut(f.prepared().slide.charts, minBodyHeight).legend.height)
+	s := f.content()
+	s.width = figureWidth - 2*margin
+	grid, _ := s.divideWidth()
+	require.Zero(t, s.legend(grid).height)
 	require.Contains(t, texts(t, f), "new leader\n")
 	require.NotContains(t, texts(t, f), "fault\n")
 }

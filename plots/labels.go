@@ -2,6 +2,7 @@ package plots
 
 import (
 	"cmp"
+	"fmt"
 	"image/color"
 	"math"
 	"slices"
@@ -13,55 +14,11 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// Label is a short annotation for a point on a [Slide].
-type Label struct {
-	Point
-	Text string
-}
-
-// onSlide returns the axis label for a slide, with "log scale" appended if the axis is logarithmic.
-func (a Axis) onSlide() string {
-	switch label, hasUnit := strings.CutSuffix(a.Label, ")"); {
-	case !a.Log:
-		return a.Label
-	case hasUnit:
-		return label + ", log scale)"
-	}
-	return strings.TrimSpace(a.Label + " (log scale)")
-}
-
-// spacedLogTicks returns round ticks for a logarithmic axis, as densely spaced as labels of the
-// given size allow.
-func spacedLogTicks(axis plot.Axis, length, label vg.Length) (ticks []plot.Tick) {
-	digits := []float64{1}
-	switch decade := length / vg.Length(axis.Max-axis.Min); {
-	case decade*0.3 >= label:
-		digits = []float64{1, 2, 5}
-	case decade*0.47 >= label:
-		digits = []float64{1, 3}
-	}
-	for exponent := int(math.Floor(axis.Min)); float64(exponent) <= axis.Max; exponent++ {
-		for _, digit := range digits {
-			value := digit * math.Pow10(exponent)
-			if at := math.Log10(value); axis.Min-1e-9 <= at && at <= axis.Max+1e-9 {
-				ticks = append(ticks, plot.Tick{Value: at, Label: formatDecimal(value, exponent)})
-			}
-		}
-	}
-	return ticks
-}
-
-// hasRoundLogTicks reports whether the axis is logarithmic, has no explicit Ticks, and spans at
-// least a factor of ten, in which case spacedLogTicks can choose its ticks.
-func (a Axis) hasRoundLogTicks(placed plot.Axis) bool {
-	return a.Log && len(a.Ticks) == 0 && placed.Max-placed.Min >= 1
-}
-
 // labelledPositions returns the x axis coordinates of the chart's labelled points.
-func (c slideChart) labelledPositions() (positions []float64) {
+func (c *panel) labelledPositions() (positions []float64) {
 	for _, curve := range c.Curves {
 		for _, l := range curve.Labels {
-			if x, ok := c.X.on(l.X); ok {
+			if x, ok := c.x.on(l.X); ok {
 				positions = append(positions, x)
 			}
 		}
@@ -75,22 +32,33 @@ type placedLabel struct {
 	curve int
 	at    vg.Point // the data point that the label refers to
 	box   vg.Rectangle
+	isFar bool // whether a line joins the label to its point
 }
 
 // labelDotRadius is the radius of the dot at a labelled point, on a curve without markers.
 const labelDotRadius = 2.8 * point
 
-// drawLabels draws each label next to its point, in the colour of its curve. Labels have no
-// background, because a background would hide the lines behind it.
-func drawLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawing, style text.Style) {
-	for _, l := range placeLabels(c, p, chart, drawings, style) {
-		d := drawings[l.curve]
+// drawLabels draws each label in the colour of its curve. Labels have no background, because a background
+// would hide the lines behind it.
+func (c *panel) drawLabels(canvas draw.Canvas, p *plot.Plot, style text.Style) error {
+	labels, err := c.placeLabels(canvas, p, style)
+	for _, l := range labels {
+		d := c.drawings[l.curve]
 		if !d.hasMarkers() {
-			c.DrawGlyph(draw.GlyphStyle{Color: d.look.colour, Radius: labelDotRadius, Shape: draw.CircleGlyph{}}, l.at)
+			canvas.DrawGlyphNoClip(draw.GlyphStyle{Color: d.look.colour, Radius: labelDotRadius, Shape: draw.CircleGlyph{}}, l.at)
 		}
 		style.Color = readable(d.look.colour)
-		writeAround(c, style, l.box.Min.X+1, centreOf(l.box).Y, l.text)
+		if l.isFar {
+			canvas.StrokeLines(draw.LineStyle{Color: style.Color, Width: hairline}, []vg.Point{l.at, clamped(l.at, l.box)})
+		}
+		writeAround(canvas, style, l.box.Min.X+1, centreOf(l.box).Y, l.text)
 	}
+	return err
+}
+
+// clamped returns the point of the box that is nearest to at.
+func clamped(at vg.Point, box vg.Rectangle) vg.Point {
+	return vg.Point{X: min(max(at.X, box.Min.X), box.Max.X), Y: min(max(at.Y, box.Min.Y), box.Max.Y)}
 }
 
 // readable darkens a colour if it is too light to use for text.
@@ -105,62 +73,96 @@ func readable(colour color.Color) color.Color {
 	return color.NRGBA{R: darken(light.R), G: darken(light.G), B: darken(light.B), A: light.A}
 }
 
-// placeLabels chooses the least ambiguous position for each label. A label must not overlap another
-// label, a marker, an error bar or an arrow, or be closer to another labelled point than to its own.
-// Labels that have no such position are omitted.
-func placeLabels(c draw.Canvas, p *plot.Plot, chart slideChart, drawings []*drawing, style text.Style) (placed []placedLabel) {
-	var labels []placedLabel
-	for i, curve := range chart.Curves {
+// placeLabels chooses the least ambiguous position for each label within the axis ranges. It returns an
+// error if there is no space for a label.
+func (c *panel) placeLabels(canvas draw.Canvas, p *plot.Plot, style text.Style) (placed []placedLabel, err error) {
+	s := labelSpace{bounds: canvas.Rectangle}
+	s.bounds.Max.X += 2 * padding
+	for i, curve := range c.Curves {
 		for _, l := range curve.Labels {
-			x, okX := chart.X.on(l.X)
-			y, okY := chart.Y.on(l.Y)
+			x, okX := c.x.on(l.X)
+			y, okY := c.y.on(c.y.height(l.Y))
 			if okX && okY {
-				labels = append(labels, placedLabel{text: clean(l.Text), curve: i, at: drawings[i].at(c, p, x, y)})
+				own := placedLabel{text: clean(l.Text), curve: i, at: c.drawings[i].at(canvas, p, x, y)}
+				s.labels, s.obstacles = append(s.labels, own), append(s.obstacles, squareAround(own.at, labelDotRadius))
 			}
 		}
 	}
-	if len(labels) == 0 {
-		return nil
+	if len(s.labels) == 0 {
+		return nil, nil
 	}
-	var inks [][]vg.Point
-	var markers []vg.Point
-	var obstacles []vg.Rectangle
-	for _, l := range labels {
-		obstacles = append(obstacles, squareAround(l.at, labelDotRadius))
+	for _, d := range c.drawings {
+		s.add(d, canvas, p)
 	}
-	for _, d := range drawings {
-		inks = append(inks, d.ink(c, p))
-		obstacles = append(obstacles, d.obstacles(c, p)...)
-		for _, xy := range slices.Concat(d.pieces...) {
-			if d.hasMarkers() {
-				markers = append(markers, d.at(c, p, xy.X, xy.Y))
-			}
-		}
-	}
-	bounds := c.Rectangle
-	bounds.Max.X += 2 * padding
-	for _, l := range labels {
+	for _, l := range s.labels {
 		offset := 4 * point
-		if drawings[l.curve].hasMarkers() {
+		if c.drawings[l.curve].hasMarkers() {
 			offset = 8 * point
 		}
-		boxes := boxesAround(l.at, vg.Point{X: style.Width(l.text) + 2, Y: style.Font.Size}, offset, bounds)
-		boxes = slices.DeleteFunc(boxes, func(box vg.Rectangle) bool {
-			covers := func(other placedLabel) bool { return intersect(box, other.box) }
-			isNearer := func(other placedLabel) bool { return gap(centreOf(box), other.at) < gap(centreOf(box), l.at) }
-			letters := l.lettersIn(box)
-			crosses := func(obstacle vg.Rectangle) bool { return intersect(letters, obstacle) }
-			return slices.ContainsFunc(placed, covers) || slices.ContainsFunc(labels, isNearer) || slices.ContainsFunc(obstacles, crosses)
-		})
-		boxes = l.awayFromOtherMarkers(boxes, markers)
-		if len(boxes) > 0 {
-			l.box = slices.MinFunc(boxes, func(a, b vg.Rectangle) int {
-				return cmp.Compare(l.penalty(a, inks), l.penalty(b, inks))
-			})
-			placed = append(placed, l)
+		if !s.place(l, vg.Point{X: style.Width(l.text) + 2, Y: style.Font.Size}, offset) {
+			err = fmt.Errorf("there is no space for the label %q; shorten or remove it, or enlarge the figure", l.text)
 		}
 	}
-	return placed
+	return s.placed, err
+}
+
+// labelSpace contains everything in a plot that affects the position of a label.
+type labelSpace struct {
+	bounds         vg.Rectangle
+	labels, placed []placedLabel
+	inks           [][]vg.Point // by curve
+	markers        []vg.Point
+	obstacles      []vg.Rectangle
+}
+
+func (s *labelSpace) add(d *drawing, c draw.Canvas, p *plot.Plot) {
+	s.inks = append(s.inks, d.ink(c, p))
+	s.obstacles = append(s.obstacles, d.obstacles(c, p)...)
+	if d.hasMarkers() {
+		for _, xy := range d.points {
+			s.markers = append(s.markers, d.at(c, p, xy.X, xy.Y))
+		}
+	}
+}
+
+// place finds a position for a label of the given size, and reports whether there is one. A label must not
+// overlap another label, a marker, an error bar or an arrow. If it is closer to another point than to its
+// own, it moves further away, so that a line can join it to its point.
+func (s *labelSpace) place(l placedLabel, size vg.Point, offset vg.Length) bool {
+	const step = 10 * point
+	if size.X > s.bounds.Size().X {
+		return false
+	}
+	for ; offset < max(s.bounds.Size().X, s.bounds.Size().Y); offset += step {
+		boxes := slices.DeleteFunc(boxesAround(l.at, size, offset, s.bounds), func(box vg.Rectangle) bool {
+			return s.isOccupied(l, box) || (!l.isFar && s.isAmbiguous(l, box))
+		})
+		if len(boxes) > 0 {
+			l.box = slices.MinFunc(boxes, func(a, b vg.Rectangle) int {
+				return cmp.Compare(l.penalty(a, s.inks), l.penalty(b, s.inks))
+			})
+			s.placed = append(s.placed, l)
+			return true
+		}
+		l.isFar = true
+	}
+	return false
+}
+
+func (s *labelSpace) isOccupied(l placedLabel, box vg.Rectangle) bool {
+	letters := l.lettersIn(box)
+	covers := func(other placedLabel) bool { return intersect(box, other.box) }
+	crosses := func(obstacle vg.Rectangle) bool { return intersect(letters, obstacle) }
+	return slices.ContainsFunc(s.placed, covers) || slices.ContainsFunc(s.obstacles, crosses)
+}
+
+// isAmbiguous reports whether the box is closer to another labelled point than to the label's own point,
+// or to a marker that is visibly separate from that point.
+func (s *labelSpace) isAmbiguous(l placedLabel, box vg.Rectangle) bool {
+	const overlapping = 5 // in typographic points
+	isNearer := func(at vg.Point) bool { return gap(centreOf(box), at) < gap(centreOf(box), l.at) }
+	return slices.ContainsFunc(s.labels, func(other placedLabel) bool { return isNearer(other.at) }) ||
+		slices.ContainsFunc(s.markers, func(marker vg.Point) bool { return gap(marker, l.at) > overlapping && isNearer(marker) })
 }
 
 // lettersIn returns the area that the label's text covers if it is drawn in the box, whose height is
@@ -175,23 +177,12 @@ func (l placedLabel) lettersIn(box vg.Rectangle) vg.Rectangle {
 	return box
 }
 
-// awayFromOtherMarkers returns the boxes that are closer to the label's point than to any marker
-// that is visibly separate from that point.
-func (l placedLabel) awayFromOtherMarkers(boxes []vg.Rectangle, markers []vg.Point) []vg.Rectangle {
-	const overlapping = 5 // in typographic points
-	return slices.DeleteFunc(boxes, func(box vg.Rectangle) bool {
-		return slices.ContainsFunc(markers, func(marker vg.Point) bool {
-			return gap(marker, l.at) > overlapping && gap(centreOf(box), marker) < gap(centreOf(box), l.at)
-		})
-	})
-}
-
 // boxesAround returns the candidate positions for a label of the given size around a point, in
 // order of preference. The candidates are clamped to bounds.
 func boxesAround(at, size vg.Point, offset vg.Length, bounds vg.Rectangle) (boxes []vg.Rectangle) {
 	left, centre, right := at.X-offset-size.X, at.X-size.X/2, at.X+offset
 	above, level, below := at.Y+offset-2, at.Y-size.Y/2, at.Y-offset+2-size.Y
-	aroundPoint := squareAround(at, offset/2)
+	aroundPoint := squareAround(at, min(offset/2, 2*padding))
 	for _, corner := range []vg.Point{
 		{X: centre, Y: above + 2}, {X: left, Y: above}, {X: right, Y: below}, {X: right, Y: above},
 		{X: left, Y: level}, {X: right, Y: level}, {X: centre, Y: below - 2}, {X: left, Y: below},
@@ -250,15 +241,14 @@ func (d *drawing) ink(c draw.Canvas, p *plot.Plot) (dots []vg.Point) {
 		}
 	}
 	for _, piece := range d.pieces {
-		for i, xy := range piece {
-			at := d.at(c, p, xy.X, xy.Y)
-			if i > 0 {
-				trace(d.at(c, p, piece[i-1].X, piece[i-1].Y), at)
-			}
-			if r := d.marker().Radius; d.hasMarkers() {
-				trace(at.Add(vg.Point{X: -r, Y: r}), at.Add(vg.Point{X: r, Y: r}))
-				trace(at.Add(vg.Point{X: -r, Y: -r}), at.Add(vg.Point{X: r, Y: -r}))
-			}
+		for i, xy := range piece[1:] {
+			trace(d.at(c, p, piece[i].X, piece[i].Y), d.at(c, p, xy.X, xy.Y))
+		}
+	}
+	for _, xy := range d.points {
+		if at, r := d.at(c, p, xy.X, xy.Y), d.marker().Radius; d.hasMarkers() {
+			trace(at.Add(vg.Point{X: -r, Y: r}), at.Add(vg.Point{X: r, Y: r}))
+			trace(at.Add(vg.Point{X: -r, Y: -r}), at.Add(vg.Point{X: r, Y: -r}))
 		}
 	}
 	for _, r := range slices.Concat(d.bands...) {

@@ -65,11 +65,11 @@ func TestLinearTicks(t *testing.T) {
 func TestLatencyAxisCoversAllOperations(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		operations := generatedOperations(t, 0, 20)
-		axis := operationLatency.axisFor(operations)
-		require.GreaterOrEqual(t, len(labels(axis.ticks(axis.Min, axis.Max, 6))), 2)
+		axis := LatencyOverTime(Run{Operations: operations}).content().panels[0].y
+		require.GreaterOrEqual(t, len(labels(axis.ticks(6))), 2)
 		for _, operation := range operations {
 			at := digits.Milliseconds(operation.Latency)
-			require.True(t, at <= 0 || axis.Min <= at && at < axis.Max, "%v", operation.Latency)
+			require.True(t, at <= 0 || axis.low <= at && at < axis.high, "%v", operation.Latency)
 		}
 	})
 }

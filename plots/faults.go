@@ -14,23 +14,23 @@ import (
 // axis.
 func edges(b Band, c *draw.Canvas, p *plot.Plot) (left, right vg.Length) {
 	at := func(t time.Duration) vg.Length {
-		return c.X(min(max(p.X.Norm(t.Seconds()), 0), 1))
+		return c.X(clipped(p.X, t.Seconds()))
 	}
 	left = at(b.Start)
 	right = max(at(b.End), left+instantWidth)
 	return left, right
 }
 
-// visibleBands returns the bands that a range from [Figure.SetRange] does not hide completely.
+// visibleBands returns the bands that are at least partly within the range of the x axis.
 func visibleBands(bands []Band, p *plot.Plot) []Band {
 	return slices.DeleteFunc(slices.Clone(bands), func(b Band) bool { return !isVisible(p.X, b.Start.Seconds(), b.End.Seconds()) })
 }
 
-// slideShade is a plotter that draws faults on a slide. The bands are pale and outlined so that
+// faultShades is a plotter that shades faults. The bands are pale and outlined so that
 // they cannot be mistaken for confidence intervals in greyscale.
-type slideShade []Band
+type faultShades []Band
 
-func (s slideShade) Plot(c draw.Canvas, p *plot.Plot) {
+func (s faultShades) Plot(c draw.Canvas, p *plot.Plot) {
 	for _, band := range visibleBands(s, p) {
 		left, right := edges(band, &c, p)
 		if band.Broken { // a failed expectation is a line along the top
@@ -42,7 +42,7 @@ func (s slideShade) Plot(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
-func (slideShade) Thumbnail(c *draw.Canvas) {
+func (faultShades) Thumbnail(c *draw.Canvas) {
 	fillRectangle(c, faded(laneGrey, 60), c.Min.X, c.Min.Y, c.Max.X, c.Max.Y)
 	for _, x := range []vg.Length{c.Min.X, c.Max.X} {
 		c.StrokeLine2(draw.LineStyle{Color: laneGrey, Width: 1.2}, x, c.Min.Y, x, c.Max.Y)
@@ -66,8 +66,8 @@ func (leaderChanges) Thumbnail(c *draw.Canvas) {
 	c.StrokeLine2(leaderLine, x, c.Min.Y, x, c.Max.Y)
 }
 
-// maxLanes is the maximum number of rows of fault labels above a panel.
-const maxLanes = 6
+// The maximum number of rows of fault labels above a panel, if the charts are stacked or side by side.
+const maxLanes, maxSlideLanes = 6, 3
 
 // extent is a horizontal interval on a canvas.
 type extent struct{ left, right vg.Length }
@@ -184,9 +184,9 @@ func fillLanes(groups [][]bar, laneLimit int, canShare func(some, others []bar) 
 	return bars, lanes, unlabelled
 }
 
-// arrangeOnSlide is like arrange, but if some faults do not fit, the last lane counts them, because
+// arrangeOrCount is like arrange, but if some faults do not fit, the last lane counts them, because
 // readers would otherwise attribute their effect to the labelled faults.
-func arrangeOnSlide(faults []Band, c *draw.Canvas, p *plot.Plot, limit int) (bars []bar, lanes int) {
+func arrangeOrCount(faults []Band, c *draw.Canvas, p *plot.Plot, limit int) (bars []bar, lanes int) {
 	bars, lanes, unlabelled := arrange(faults, c, p, limit)
 	if unlabelled == 0 {
 		return bars, lanes

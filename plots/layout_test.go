@@ -27,14 +27,15 @@ func svgText(t *testing.T, f *Figure) string {
 	return string(svg)
 }
 
-// checkSlide checks the layout guarantees for a slide: legible labels, a fixed height, at least
-// half of that height for the charts, and a minimum font size.
+// checkSlide checks the layout guarantees for a slide: legible labels, a minimum font size, and a height
+// that exceeds a slide's only if the charts would otherwise have less than half of it.
 func checkSlide(t *testing.T, name string, page *Figure) {
 	t.Helper()
 	checkLabels(t, name, page)
-	assert.InDelta(t, float64(slideHeight), float64(page.height()), 1e-6, name)
-	_, _, body := page.prepared().frame()
-	assert.GreaterOrEqual(t, body, slideHeight/2, name)
+	l, err := page.layOut()
+	require.NoError(t, err)
+	textHeight := l.height - l.chartHeight
+	assert.InDelta(t, float64(max(slideHeight, textHeight+slideHeight/2)), float64(l.height), 1e-6, name)
 	for _, match := range regexp.MustCompile(`font-size:([0-9.]+)px`).FindAllStringSubmatch(svgText(t, page), -1) {
 		size, _ := strconv.ParseFloat(match[1], 64)
 		require.GreaterOrEqual(t, size, float64(slideHeight)/40, name)
@@ -52,6 +53,7 @@ func (g generator) slide() *Figure {
 		scale := []float64{0.1, 10, 10_000}[g.IntN(3)]
 		for value := range by {
 			chart := Chart{X: x, Y: y, Key: g.oneOf("", "servers", "election timeout")}
+			chart.X.Log = x.Log && parts == 0 // bars have no logarithmic axis
 			if by > 1 {
 				chart.Heading = fmt.Sprint(g.name(), value)
 			}
@@ -61,7 +63,7 @@ func (g generator) slide() *Figure {
 					curve.Style = Bars
 				}
 				for _, p := range curve.Points {
-					if g.IntN(4) == 0 {
+					if g.IntN(4) == 0 && isFinite(p.Y) {
 						curve.Labels = append(curve.Labels, Label{p, roundedText(p.Y)})
 					}
 				}
@@ -81,11 +83,11 @@ func TestGeneratedSlides(t *testing.T) {
 		groups := 0
 		for i, page := range f.Pages() {
 			checkSlide(t, fmt.Sprintf("slide-%d-%d", seed, i), page)
-			for _, c := range page.prepared().slide.charts {
+			for _, c := range page.content().panels {
 				groups += max(len(c.groups), 1)
 			}
 		}
-		for _, c := range f.prepared().slide.charts {
+		for _, c := range f.content().panels {
 			groups -= max(len(c.groups), 1)
 		}
 		assert.Zero(t, groups, "seed %d: every chart and bar group must appear exactly once", seed)
@@ -124,12 +126,12 @@ func TestEightBarGroupsFitOnOneSlide(t *testing.T) {
 func TestSlideColoursAreUnambiguous(t *testing.T) {
 	one := []Point{{0, 1}}
 	parts := []Curve{{Name: "disk", Series: 7, Points: one}, {Name: "no quorum", Series: 16, Points: one}, {Name: "work", Series: 5, Points: one}}
-	fills := slideFills([]Chart{{Curves: []Curve{{Points: []Point{{0, 3}}, Parts: parts}}}})
+	fills := fillsOf([]Chart{{Curves: []Curve{{Points: []Point{{0, 3}}, Parts: parts}}}})
 	assert.Equal(t, fillOf(7), fills["disk"])
 	assert.NotEqual(t, fills["disk"], fills["no quorum"])
 	assert.Equal(t, fillOf(5), fills["work"])
 
-	looks := slideLooks([]Chart{{Curves: []Curve{{Name: "3 servers"}, {Name: "5 servers"}}}})
+	looks := looksByName([]Chart{{Curves: []Curve{{Name: "3 servers"}, {Name: "5 servers"}}}})
 	assert.NotEqual(t, looks["3 servers"].colour, looks["5 servers"].colour)
 	for _, l := range looks {
 		assert.False(t, slices.Contains(seriesColours[:2], l.colour), "protocol colours must be reserved for protocols")
@@ -140,7 +142,7 @@ func TestLargerComponentKeepsColourOnConflict(t *testing.T) {
 	for small := range 27 {
 		for large := range 27 {
 			parts := []Curve{{Name: "small", Series: small, Points: []Point{{0, 1}}}, {Name: "large", Series: large, Points: []Point{{0, 9}}}}
-			fills := slideFills([]Chart{{Curves: []Curve{{Points: []Point{{0, 10}}, Parts: parts}}}})
+			fills := fillsOf([]Chart{{Curves: []Curve{{Points: []Point{{0, 10}}, Parts: parts}}}})
 			assert.Equal(t, fillOf(large).colour, fills["large"].colour)
 			assert.Equal(t, fillOf(small).colour != fillOf(large).colour, fillOf(small).colour == fills["small"].colour, "series %d with larger series %d", small, large)
 			assert.NotEqual(t, fills["small"], fills["large"], "series %d with larger series %d", small, large)
@@ -165,9 +167,9 @@ func TestLabelIsNearestToItsOwnPoint(t *testing.T) {
 			at := Point{48 + 4*random.Float64(), 48 + 4*random.Float64()}
 			chart.Curves = append(chart.Curves, Curve{Name: name, Points: []Point{{0, 0}, at, {100, 100}}, Labels: []Label{{at, "375"}}})
 		}
-		own := newSlideChart(chart, make([]look, len(chart.Curves)))
-		p, drawings := own.place()
-		labels := placeLabels(draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: 500, Y: 250}}}, p, own, drawings, slideText)
+		own := panelOf(chart)
+		labels, err := own.placeLabels(draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: 500, Y: 250}}}, &own.plot, chartText)
+		require.NoError(t, err)
 		require.Len(t, labels, 2)
 		for i, l := range labels {
 			assert.Less(t, gap(centreOf(l.box), l.at), gap(centreOf(l.box), labels[1-i].at))
@@ -181,10 +183,11 @@ func TestLabelIsNearerToItsCurveThanToNeighbours(t *testing.T) {
 		chart.Curves = append(chart.Curves, Curve{Name: name, Style: Marked, Points: []Point{{0, 0}, {50, 45 + 5*float64(i)}, {100, 100}}})
 	}
 	chart.Curves[1].Labels = []Label{{chart.Curves[1].Points[1], "50"}}
-	own := newSlideChart(chart, make([]look, len(chart.Curves)))
-	p, drawings := own.place()
+	own := panelOf(chart)
+	p, drawings := &own.plot, own.drawings
 	c := draw.Canvas{Rectangle: vg.Rectangle{Max: vg.Point{X: 500, Y: 250}}}
-	labels := placeLabels(c, p, own, drawings, slideText)
+	labels, err := own.placeLabels(c, p, chartText)
+	require.NoError(t, err)
 	require.Len(t, labels, 1)
 	for _, other := range []int{0, 2} {
 		marker := drawings[other].at(c, p, 50, chart.Curves[other].Points[1].Y)
@@ -212,7 +215,7 @@ func TestSlideMergesSmallComponents(t *testing.T) {
 	}
 	f := Slide("title", Chart{X: Axis{Names: []string{""}}, Curves: []Curve{bar}})
 	var drawn []string
-	for _, s := range f.prepared().slide.charts[0].groups[0].bars[0].segments {
+	for _, s := range f.content().panels[0].groups[0].bars[0].segments {
 		drawn = append(drawn, fmt.Sprint(s.name, ": ", s.value))
 	}
 	assert.Equal(t, []string{"part 1: 30", "part 2: 25", "part 3: 15", "part 4: 11", "part 5: 9", "other: 10"}, drawn)
@@ -274,8 +277,8 @@ func TestLegendIsCompleteIfLastPanelIsEmpty(t *testing.T) {
 func TestNegligibleErrorBarIsOmitted(t *testing.T) {
 	strokes := func(low float64) int {
 		canvas := new(recorder.Canvas)
-		table := barTable{content: &slideContent{}, pitch: 40}
-		table.drawBar(draw.NewCanvas(canvas, 500, 100), barScale{length: 400, high: 8}, stackedBar{total: 8, low: low, high: 8}, 50)
+		table := barTable{content: &content{}, pitch: 40}
+		table.drawBar(draw.NewCanvas(canvas, 500, 100), barAxis{scale: scale{high: 8}, length: 400}, stackedBar{colour: blue, total: 8, low: low, high: 8}, 50)
 		return len(canvas.Actions)
 	}
 	assert.Equal(t, strokes(8), strokes(7.99))
@@ -333,12 +336,11 @@ func TestSlideUsesSameStyleForCurvesInSameSeries(t *testing.T) {
 				charts = append(charts, Chart{Curves: []Curve{{Name: name, Series: c.series[i], Points: points, Style: style}}})
 			}
 			var looks []look
-			for _, chart := range Slide("", charts...).prepared().slide.charts {
-				if chart.hasBars {
-					looks = append(looks, chart.groups[0].bars[0].look)
+			for _, chart := range Slide("", charts...).content().panels {
+				if chart.hasBars() {
+					looks = append(looks, look{colour: chart.groups[0].bars[0].colour})
 				} else {
-					_, drawings := chart.place()
-					looks = append(looks, drawings[0].look)
+					looks = append(looks, chart.drawings[0].look)
 				}
 			}
 			assert.NotEqual(t, looks[0].colour, looks[1].colour, "%v %v", style, c)
@@ -354,7 +356,7 @@ func TestEveryCurveOfProtocolHasItsColour(t *testing.T) {
 		for _, name := range names {
 			chart.Curves = append(chart.Curves, Curve{Name: name, Style: style, Points: []Point{{0, 1}}})
 		}
-		looks := Slide("title", chart).prepared().slide.charts[0].looks
+		looks := Slide("title", chart).content().panels[0].looks
 		for i, want := range map[int]color.Color{0: blue, 1: vermillion, 2: blue, 4: vermillion, 5: blue} {
 			assert.Equal(t, want, looks[i].colour, "%s, style %d", names[i], style)
 		}

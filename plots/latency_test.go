@@ -23,7 +23,7 @@ func TestFailuresOnSlideHaveFixedMarksThatAreNotGreen(t *testing.T) {
 				run.Messages = append(run.Messages, failure)
 			}
 			f := LatencyOfRuns(run)
-			assert.Equal(t, style, f.prepared().slide.charts[0].Curves[1].Style)
+			assert.Equal(t, style, f.content().panels[0].Curves[1].Style)
 			assert.NotContains(t, strings.ToUpper(svgText(t, f)), green, "%d of %+v", count, failure)
 		}
 	}

@@ -1,0 +1,94 @@
+package plots
+
+import (
+	"math"
+	"slices"
+)
+
+// Against returns a chart with the values of c on its y axis and the values of other on its x axis, such
+// as latency against throughput. It pairs the curves by name, and their points by X. The intervals and
+// lower bounds of other become [Curve.XBand], and bars become points that are labelled with their rows.
+//
+// The result omits whatever belongs only to the old x axis: faults, leader changes, layers, and any
+// theoretical curve or label without a partner. A footnote counts the points without a partner.
+func (c Chart) Against(other Chart) Chart {
+	c = c.clone()
+	result := Chart{
+		Heading: c.Heading, Key: c.Key, CutPeaks: c.CutPeaks, Notes: slices.Concat(c.Notes, other.Notes),
+		X: Axis{Label: other.Y.Label, Log: other.Y.Log}, Y: c.Y,
+	}
+	for _, curve := range c.Curves {
+		var partner Curve
+		if i := slices.IndexFunc(other.Curves, func(o Curve) bool { return o.Name == curve.Name }); i >= 0 {
+			partner = other.Curves[i]
+		} else if curve.Style == Dotted {
+			continue
+		}
+		if c.hasBars() {
+			curve.Style, curve.Parts, curve.Labels = Dots, nil, nil
+		}
+		if c.hasBars() || len(c.X.Names) > 0 {
+			curve.labelRows(c.X)
+		}
+		result.Curves = append(result.Curves, curve.against(partner))
+	}
+	return result
+}
+
+// labelRows labels each point with its name on the given axis.
+func (c *Curve) labelRows(axis Axis) {
+	for _, p := range c.Points {
+		if name := axis.name(p.X); name != "" && !math.IsNaN(p.Y) {
+			c.Labels = append(c.Labels, Label{p, name})
+		}
+	}
+}
+
+// against returns a curve in which the partner's Y values replace the X values.
+func (c Curve) against(partner Curve) Curve {
+	result := Curve{Name: c.Name, Style: c.Style, Series: c.Series, Colour: c.Colour, Notes: slices.Concat(c.Notes, partner.Notes)}
+	values := make(map[float64]float64)
+	for _, p := range partner.Points {
+		values[p.X] = p.Y
+	}
+	own, theirs := c.details(), partner.details()
+	taken := make(map[float64]bool)
+	for _, p := range c.Points {
+		x, ok := values[p.X]
+		if !ok || !isFinite(x) {
+			result.Points = append(result.Points, Point{math.NaN(), p.Y})
+			continue
+		}
+		for taken[x] { // intervals and marks identify their point by X, and a saturated throughput repeats
+			x = math.Nextafter(x, math.Inf(1))
+		}
+		taken[x] = true
+		result.Points = append(result.Points, Point{x, p.Y})
+		result.addDetails(x, own.at(p.X), theirs.at(p.X))
+		for _, l := range c.Labels {
+			if l.X == p.X {
+				result.Labels = append(result.Labels, Label{Point{x, l.Y}, l.Text})
+			}
+		}
+	}
+	return result
+}
+
+// addDetails adds the intervals and marks of the point at x, given those of its two coordinates.
+func (c *Curve) addDetails(x float64, ofY, ofX detail) {
+	c.Band = append(c.Band, Range{x, ofY.band.Low, ofY.band.High})
+	if ofX.isAtLeast || ofX.isOverloaded {
+		c.XBand = append(c.XBand, Range{x, x, math.Inf(1)})
+	} else if ofX.band.isValid() {
+		c.XBand = append(c.XBand, Range{x, ofX.band.Low, ofX.band.High})
+	}
+	if ofY.isAtLeast {
+		c.AtLeast = append(c.AtLeast, x)
+	}
+	if ofY.isOverloaded {
+		c.Overloaded = append(c.Overloaded, x)
+	}
+	if ofY.isUnstable || ofX.isUnstable {
+		c.Unstable = append(c.Unstable, x)
+	}
+}
