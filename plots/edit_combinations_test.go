@@ -215,6 +215,7 @@ func checkEdit(t *testing.T, f *Figure, e edit, binary func(*Figure) ([]byte, er
 	}
 	hadPoints := hasPoints(f.Charts[0])
 	exceedsLimit := e.name == "limit y" || (e.name == "add high curve" && f.Charts[0].Y.hasMax())
+	hidesBaseOfLayer := e.name == "toggle log" && slices.ContainsFunc(f.Charts[0].layerCorners(), func(p Point) bool { return p.Y == 0 })
 	e.apply(f, &f.Charts[0])
 	if rejection != "" {
 		for _, encode := range []func(*Figure) ([]byte, error){(*Figure).svg, (*Figure).csv, (*Figure).Inset, binary} {
@@ -228,7 +229,7 @@ func checkEdit(t *testing.T, f *Figure, e edit, binary func(*Figure) ([]byte, er
 	assert.True(t, after != before, "the edit was ignored")
 	assert.True(t, strings.Contains(after, e.inSVG) || strings.Contains(flowedText(t, f), e.inSVG), "%q is missing", e.inSVG)
 	assert.Contains(t, flowedText(t, f), "Beware.")
-	assert.Equal(t, exceedsLimit, strings.Contains(flowedText(t, f), "outside the axis"), "only a limit may hide data")
+	assert.Equal(t, exceedsLimit || hidesBaseOfLayer, strings.Contains(flowedText(t, f), "outside the axis"), "only a limit may hide data")
 	legible.Check(t, t.Name(), []byte(after))
 	_, err := binary(f)
 	assert.NoError(t, err)

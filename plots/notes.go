@@ -78,13 +78,23 @@ func (c *panel) omissions() (o omissions) {
 	for _, d := range c.drawings {
 		o.add(d.omissions)
 	}
-	isHidden := func(p Point) bool { return c.x.limits(p.X) || c.y.limits(p.Y) }
-	o.isAnyCut = o.isAnyCut || slices.ContainsFunc(c.layerCorners(), isHidden)
-	for _, curve := range c.Curves {
-		isOutside := func(l Label) bool { return c.x.cuts(l.X) || c.y.cuts(c.y.height(l.Y)) }
-		o.isAnyCut = o.isAnyCut || slices.ContainsFunc(curve.Labels, isOutside)
-	}
+	o.isAnyCut = o.isAnyCut || c.hidesAnnotation()
 	return o
+}
+
+// hidesAnnotation reports whether the axis ranges hide a label, a fault, a leader change or part of a layer.
+func (c *panel) hidesAnnotation() bool {
+	positions := c.layerCorners()
+	for _, curve := range c.Curves {
+		for _, l := range curve.Labels {
+			positions = append(positions, Point{l.X, c.y.height(l.Y)})
+		}
+	}
+	for _, at := range c.LeaderChanges {
+		positions = append(positions, Point{max(at, 0).Seconds(), c.y.low})
+	}
+	isOutside := func(p Point) bool { return c.x.cuts(p.X) || c.y.cuts(p.Y) }
+	return slices.ContainsFunc(positions, isOutside) || len(visibleBands(c.Faults, c.inValues(c.plot))) < len(c.Faults)
 }
 
 func (c *panel) hidesOnlyPeaks() bool {

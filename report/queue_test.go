@@ -3,9 +3,12 @@ package report
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
+	"quorumlab/plots"
+	"quorumlab/scenarios/mqjudge"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -29,4 +32,13 @@ func TestQueueFigure(t *testing.T) {
 		return
 	}
 	t.Error("the run has no queue figure")
+}
+
+func TestQueueSeriesStartAtZero(t *testing.T) {
+	burst := []mqjudge.Series{{Name: "work", At: []time.Duration{time.Second}, To: []int{10}}}
+	f := queueFigure(&mqjudge.Record{Depth: burst, Redeliveries: burst, DeadLetters: burst}, plots.Run{Length: 2 * time.Second})
+	require.Len(t, f.Charts, 3)
+	for _, chart := range f.Charts {
+		assert.Equal(t, []plots.Point{{}, {X: 1, Y: 10}, {X: 2, Y: 10}}, chart.Curves[0].Points, chart.Heading)
+	}
 }

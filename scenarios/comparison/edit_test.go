@@ -149,13 +149,14 @@ func TestEveryStudyFigureFitsInColumnWithItsWarnings(t *testing.T) {
 	testflags.OnlySlow(t)
 	outage := lab.Scenario{Set: map[string]string{"duration": "3s", "rate": "100", "faults": "crash,start=1s,end=2s,target=majority"}}
 	metrics := []comparison.Measure{comparison.Throughput, comparison.P99, comparison.LongestGap, comparison.Availability}
+	const limited = "bandwidth,start=0s,target=follower,bytesPerSecond="
 	written := ""
 	for _, study := range []comparison.Study{
 		{Scenario: outage, Vary: comparison.Vary("servers", 3, 5, 7), Measure: metrics, Timeline: true, Distribution: true},
 		{Scenario: outage, Vary: comparison.Vary("reads", "log", "local"), By: comparison.Vary("servers", 3, 5), Measure: metrics, Why: true},
 		{Scenario: outage, Vary: comparison.Vary("faults", "none", "crash,start=1s,target=majority"), Measure: metrics[2:3], Why: true},
 		{Scenario: byLoad.Scenario, Vary: comparison.Vary("rate", 200, 1900, 3000)},
-		{Scenario: byLoad.Scenario, Vary: comparison.Vary("bandwidth", "1MB/s", "5MB/s", "10MB/s")},
+		{Scenario: byLoad.Scenario, Vary: comparison.Vary("faults", limited+"2000000", limited+"5000000", limited+"9000000")},
 	} {
 		study.Seeds = 3
 		results, err := study.Run(t.Context())

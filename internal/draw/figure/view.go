@@ -29,7 +29,9 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 		}
 		chart.Curves = append(references(p), chart.Curves...) // keep the baseline behind the curves
 		for _, s := range p.Shades {
-			chart.Faults = append(chart.Faults, plots.Band{Start: seconds(s.Start), End: seconds(s.End), Label: s.Label})
+			if s.Start <= p.X.Max && max(s.Start, s.End) >= p.X.Min { // the caption lists the other faults
+				chart.Faults = append(chart.Faults, plots.Band{Start: seconds(s.Start), End: seconds(s.End), Label: s.Label})
+			}
 		}
 		charts = append(charts, chart)
 	}
