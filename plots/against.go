@@ -1,6 +1,7 @@
 package plots
 
 import (
+	"fmt"
 	"math"
 	"slices"
 )
@@ -9,8 +10,8 @@ import (
 // as latency against throughput. It pairs the curves by name, and their points by X. The intervals and
 // lower bounds of other become [Curve.XBand], and bars become points that are labelled with their rows.
 //
-// The result omits whatever belongs only to the old x axis: faults, leader changes, layers, and any
-// theoretical curve or label without a partner. A footnote counts the points without a partner.
+// The result omits whatever belongs only to the old x axis: faults, leader changes, layers, and any label
+// that is not at a point. A footnote names each curve that loses points because they have no partner.
 func (c Chart) Against(other Chart) Chart {
 	c = c.clone()
 	result := Chart{
@@ -18,10 +19,9 @@ func (c Chart) Against(other Chart) Chart {
 		X: Axis{Label: other.Y.Label, Log: other.Y.Log}, Y: c.Y,
 	}
 	for _, curve := range c.Curves {
-		var partner Curve
-		if i := slices.IndexFunc(other.Curves, func(o Curve) bool { return o.Name == curve.Name }); i >= 0 {
-			partner = other.Curves[i]
-		} else if curve.Style == Dotted {
+		partner := slices.IndexFunc(other.Curves, func(o Curve) bool { return o.Name == curve.Name })
+		if partner < 0 {
+			result.Notes = append(result.Notes, fmt.Sprintf("“%s” is omitted, because the x axis has no curve with that name.", curve.Name))
 			continue
 		}
 		if c.hasBars() {
@@ -30,7 +30,7 @@ func (c Chart) Against(other Chart) Chart {
 		if c.hasBars() || len(c.X.Names) > 0 {
 			curve.labelRows(c.X)
 		}
-		result.Curves = append(result.Curves, curve.against(partner))
+		result.Curves = append(result.Curves, curve.against(other.Curves[partner]))
 	}
 	return result
 }
@@ -52,11 +52,12 @@ func (c Curve) against(partner Curve) Curve {
 		values[p.X] = p.Y
 	}
 	own, theirs := c.details(), partner.details()
-	taken := make(map[float64]bool)
+	taken, unpaired := make(map[float64]bool), 0
 	for _, p := range c.Points {
 		x, ok := values[p.X]
 		if !ok || !isFinite(x) {
-			result.Points = append(result.Points, Point{math.NaN(), p.Y})
+			result.Points = append(result.Points, Point{math.NaN(), math.NaN()})
+			unpaired++
 			continue
 		}
 		for taken[x] { // intervals and marks identify their point by X, and a saturated throughput repeats
@@ -70,6 +71,9 @@ func (c Curve) against(partner Curve) Curve {
 				result.Labels = append(result.Labels, Label{Point{x, l.Y}, l.Text})
 			}
 		}
+	}
+	if unpaired > 0 {
+		result.note("“%s” omits %s without a value on the x axis.", c.Name, counted(unpaired, "point", "points"))
 	}
 	return result
 }

@@ -93,7 +93,7 @@ func (t *barTable) drawBar(c draw.Canvas, axis barAxis, b stackedBar, middle vg.
 }
 
 func (t *barTable) drawInterval(c draw.Canvas, axis barAxis, b stackedBar, middle, half vg.Length) {
-	y, arm := middle-half-t.lift(), 0.7*t.lift()
+	y, arm := middle-half-0.7*t.lift(), 0.7*t.lift() // the caps touch the bar that they belong to
 	if t.lift() == 0 {
 		y, arm = middle, min(half/2, 4*point)
 	}

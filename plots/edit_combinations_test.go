@@ -136,7 +136,9 @@ var edits = []edit{
 	},
 	{
 		name: "add label", appliesTo: hasPoints, inSVG: "xyzzy<",
-		apply: func(_ *Figure, c *Chart) { c.Curves[0].Labels = append(c.Curves[0].Labels, Label{middleOf(*c), "xyzzy"}) },
+		apply: func(_ *Figure, c *Chart) {
+			c.Curves[0].Labels = append(c.Curves[0].Labels, Label{middleOf(*c), "xyzzy"})
+		},
 	},
 	{
 		name: "mark unstable", appliesTo: hasPoints,

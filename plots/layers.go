@@ -63,16 +63,20 @@ func (c Chart) layerCorners() (corners []Point) {
 }
 
 // plotLayers draws the panel's layers, given a plot in the units of the points. A layer that does not
-// declare its extent cannot move the axes, so plotLayers returns an error if such a layer is invisible.
+// declare its extent cannot move the axes, so plotLayers returns an error if such a layer is invisible. It
+// does the same if a layer's text could leave the page.
 func (c *panel) plotLayers(canvas draw.Canvas, p *plot.Plot) (err error) {
 	for _, l := range c.layers() {
 		watched := canvas
-		watcher := &inkWatcher{Canvas: canvas.Canvas}
+		watcher := &inkWatcher{Canvas: canvas.Canvas, right: canvas.Max.X + 3*padding}
 		watched.Canvas = watcher
 		markLayers(canvas, func() { l.Plot(watched, p) })
 		if _, hasExtent := unwrapped(l).(plot.DataRanger); !hasExtent && !watcher.hasInk {
 			const format = "the layer %T draws nothing for x from %.4g to %.4g and y from %.4g to %.4g; add its values to the Cover of an axis"
 			err = fmt.Errorf(format, unwrapped(l), c.x.low, c.x.high, c.y.low, c.y.high)
+		}
+		if watcher.overflow != "" {
+			err = fmt.Errorf("the text %q of a layer extends beyond the chart; move it, or use Curve.Labels, which finds a position", watcher.overflow)
 		}
 	}
 	return err
@@ -81,7 +85,15 @@ func (c *panel) plotLayers(canvas draw.Canvas, p *plot.Plot) (err error) {
 // inkWatcher is a canvas that records whether anything was drawn on it.
 type inkWatcher struct {
 	vg.Canvas
-	hasInk bool
+	hasInk    bool
+	right     vg.Length // the limit for horizontal text
+	isRotated bool
+	overflow  string // text that exceeds the limit
+}
+
+func (w *inkWatcher) Rotate(radians float64) {
+	w.isRotated = w.isRotated || radians != 0
+	w.Canvas.Rotate(radians)
 }
 
 func (w *inkWatcher) Stroke(path vg.Path) {
@@ -96,6 +108,9 @@ func (w *inkWatcher) Fill(path vg.Path) {
 
 func (w *inkWatcher) FillString(face font.Face, at vg.Point, text string) {
 	w.hasInk = true
+	if !w.isRotated && at.X+face.Width(text) > w.right {
+		w.overflow = text
+	}
 	w.Canvas.FillString(face, at, text)
 }
 

@@ -163,7 +163,10 @@ func (s scale) inValues(axis plot.Axis) plot.Axis {
 		ticks = append(ticks, plot.Tick{Value: min(max(s.value(tick.Value), s.low), s.high), Label: tick.Label})
 	}
 	axis.Min, axis.Max = s.low, s.high
-	axis.Scale, axis.Tick.Marker = normalizer{s.Axis}, plot.ConstantTicks(ticks)
+	axis.Tick.Marker = plot.ConstantTicks(ticks)
+	if !s.isLinear() { // gonum resamples an image on any scale other than plot.LinearScale, and loses pixels
+		axis.Scale = normalizer{s.Axis}
+	}
 	return axis
 }
 

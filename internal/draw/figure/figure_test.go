@@ -35,3 +35,17 @@ func TestUnstablePercentileIsFlaggedAndHasNoErrorBar(t *testing.T) {
 	assert.Less(t, band[0].Low, band[0].High)
 	assert.True(t, math.IsNaN(band[1].Low) && math.IsNaN(band[1].High), band[1])
 }
+
+func TestQuotedMetricMovesToFirstPageInOrder(t *testing.T) {
+	var s study.Slide
+	for _, metric := range []string{"a", "b", "c", "d"} {
+		for _, servers := range []string{"3", "5", "7"} {
+			s.Panels = append(s.Panels, study.Panel{Heading: servers, Y: study.Axis{Label: metric}, HasFinding: metric+servers == "d7"})
+		}
+	}
+	var order []string
+	for _, chart := range draw(s, "", Charts).Charts[:6] {
+		order = append(order, chart.Y.Label+chart.Heading)
+	}
+	assert.Equal(t, []string{"d3", "d5", "d7", "a3", "a5", "a7"}, order)
+}
