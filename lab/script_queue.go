@@ -39,12 +39,12 @@ func NewQueueScript(t T, p Protocol, servers int) *Script {
 
 // RunScript declares the queues and then runs a script on Raft and Paxos; see [Scenario.RunScript].
 // Referring to an undeclared queue fails the test.
-func (q Queues) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) {
+func (q Queues) RunScript(t *testing.T, play func(t *testing.T, cluster *Script)) []*Result {
 	t.Helper()
 	if err := q.validate(); err != nil {
 		t.Fatal(err)
 	}
-	Scenario{Workload: Messaging{Declarations: q.declarations(), HashEvery: 1}.Workload()}.RunScript(t, play)
+	return Scenario{Workload: Messaging{Declarations: q.declarations(), HashEvery: 1}.Workload()}.RunScript(t, play)
 }
 
 // ErrNoAnswer indicates that no server responded to a script's request. The request may still take

@@ -21,6 +21,14 @@ type Page struct {
 	ElectsLater bool // whether a later page shows a server becoming the leader
 }
 
+// Reaches reports whether p ends at or after the end of other.
+func (p Page) Reaches(other Page) bool {
+	if p.end == 0 || other.end == 0 {
+		return p.end == 0
+	}
+	return p.end >= other.end
+}
+
 // Ending rates the position of a page break. Higher values are better.
 type Ending int
 
