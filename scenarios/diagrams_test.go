@@ -1,8 +1,11 @@
 package scenarios_test
 
 import (
+	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 
 	"quorumlab/examples/vr"
 	"quorumlab/lab"
@@ -134,4 +137,15 @@ func TestDiagramOfDuplicateWrite(t *testing.T) {
 		cluster.Begin(sim.OneMessage{From: "S1", To: "C1", Is: sim.Lost})
 		client.Do(rsm.Add(1))
 	})
+}
+
+// This test draws a diagram for one column of a book, which is 85 mm wide.
+func TestDiagramForBook(t *testing.T) {
+	scenario := lecture("book", "Both protocols commit a write in one round trip")
+	runs := scenario.RunScript(t, func(t *testing.T, cluster *lab.Script) { cluster.Put("x", "1") })
+	files, err := lab.SequenceDiagram(85, 0, runs...)
+	require.NoError(t, err)
+	for _, file := range files {
+		require.NoError(t, file.Write(filepath.Join(t.ArtifactDir(), file.Name)))
+	}
 }

@@ -24,8 +24,8 @@ type heading struct {
 }
 
 const (
-	headingPad     = 6    // above and below a heading
-	headingLeading = 1.25 // distance between two lines, relative to their font size
+	headingPad     = 4   // above and below a heading
+	headingLeading = 1.2 // distance between two lines, relative to their font size
 )
 
 // titleSize returns the largest font size that is in proportion to the page and leaves space for the note.

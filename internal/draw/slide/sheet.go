@@ -10,10 +10,10 @@ import (
 // same sizes on every sheet.
 type sheet struct {
 	width, height float64
-	margin        float64 // on the left and on the right
 	scale         float64 // points per layout unit
 	maxFont       float64 // for the labels
 	heading       heading
+	padding
 
 	// The remaining fields are zero for a 16:9 slide.
 
@@ -25,7 +25,20 @@ type sheet struct {
 	lastPages map[*sequence.Episode]sequence.Page
 }
 
-var defaultSheet = sheet{width: width, height: height, margin: margin, scale: 1, maxFont: maxSize, heading: heading{bottom: titleBottom}}
+// padding specifies the empty space on a page.
+type padding struct {
+	margin    float64 // on the left and on the right
+	panelPad  float64 // above and below each panel
+	legendPad float64 // above and below the legend, in total
+}
+
+var (
+	slidePadding = padding{margin: margin, panelPad: 6, legendPad: 12}
+	// pagePadding is tighter, because the document that contains a page provides the margins.
+	pagePadding = padding{margin: 4, panelPad: 3, legendPad: 8}
+)
+
+var defaultSheet = sheet{width: width, height: height, scale: 1, maxFont: maxSize, heading: heading{bottom: titleBottom}, padding: slidePadding}
 
 // isCustom reports whether the user chose the size.
 func (z sheet) isCustom() bool { return z.requested != size{} }

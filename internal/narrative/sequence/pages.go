@@ -74,6 +74,21 @@ func (e *Episode) Pages(previous *Page) []Page {
 	return append(pages, rest)
 }
 
+// Keep ensures that the messages in one of the episode's panels are also drawn if the page breaks
+// change. Otherwise, a break may hide the end of a round that no later event depends on.
+func (e *Episode) Keep(p *Panel) {
+	for _, c := range p.Columns {
+		for _, a := range slices.Concat(c.Requests, c.Responses) {
+			if a.Sent != nil {
+				e.keptSends[a.message] = true
+			}
+			if a.Received != nil {
+				e.keptArrivals[a.message] = true
+			}
+		}
+	}
+}
+
 // rateBreak describes a page break before the column with index i.
 func (e *Episode) rateBreak(columns []*Column, i int) (step int, ending Ending) {
 	previous, next := columns[i-1], columns[i]
@@ -87,7 +102,7 @@ func (e *Episode) rateBreak(columns []*Column, i int) (step int, ending Ending) 
 		earlier = append(append(earlier, c.Requests...), c.Responses...)
 	}
 	splitsRound := slices.ContainsFunc(earlier, func(a *Arrow) bool {
-		matters := e.chosen[a.message] > optional || a.message.Candidacy
+		matters := e.chosen[a.message] > optional || a.message.Candidacy || e.keptArrivals[a.message]
 		return a.Received != nil && a.Received.position >= columns[i].position && matters
 	})
 	switch {
