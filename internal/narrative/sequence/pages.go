@@ -75,8 +75,10 @@ func (e *Episode) Pages(previous *Page) []Page {
 }
 
 // Keep ensures that the messages in one of the episode's panels are also drawn if the page breaks
-// change. Otherwise, a break may hide the end of a round that no later event depends on.
+// change. Otherwise, a break may hide the end of a round that no later event depends on. A
+// page that starts or ends with the panel also shows the same log entries there.
 func (e *Episode) Keep(p *Panel) {
+	e.keptBefore[p.Before.Next], e.keptAfter[p.After.Next] = p.Before.Indexes, p.After.Indexes
 	for _, c := range p.Columns {
 		for _, a := range slices.Concat(c.Requests, c.Responses) {
 			if a.Sent != nil {
