@@ -21,6 +21,14 @@ type Page struct {
 	ElectsLater bool // whether a later page shows a server becoming the leader
 }
 
+// Reaches reports whether p ends at or after the end of other.
+func (p Page) Reaches(other Page) bool {
+	if p.end == 0 || other.end == 0 {
+		return p.end == 0
+	}
+	return p.end >= other.end
+}
+
 // Ending rates the position of a page break. Higher values are better.
 type Ending int
 
@@ -66,6 +74,23 @@ func (e *Episode) Pages(previous *Page) []Page {
 	return append(pages, rest)
 }
 
+// Keep ensures that the messages in one of the episode's panels are also drawn if the page breaks
+// change. Otherwise, a break may hide the end of a round that no later event depends on. A
+// page that starts or ends with the panel also shows the same log entries there.
+func (e *Episode) Keep(p *Panel) {
+	e.keptBefore[p.Before.Next], e.keptAfter[p.After.Next] = p.Before.Indexes, p.After.Indexes
+	for _, c := range p.Columns {
+		for _, a := range slices.Concat(c.Requests, c.Responses) {
+			if a.Sent != nil {
+				e.keptSends[a.message] = true
+			}
+			if a.Received != nil {
+				e.keptArrivals[a.message] = true
+			}
+		}
+	}
+}
+
 // rateBreak describes a page break before the column with index i.
 func (e *Episode) rateBreak(columns []*Column, i int) (step int, ending Ending) {
 	previous, next := columns[i-1], columns[i]
@@ -79,7 +104,7 @@ func (e *Episode) rateBreak(columns []*Column, i int) (step int, ending Ending) 
 		earlier = append(append(earlier, c.Requests...), c.Responses...)
 	}
 	splitsRound := slices.ContainsFunc(earlier, func(a *Arrow) bool {
-		matters := e.chosen[a.message] > optional || a.message.Candidacy
+		matters := e.chosen[a.message] > optional || a.message.Candidacy || e.keptArrivals[a.message]
 		return a.Received != nil && a.Received.position >= columns[i].position && matters
 	})
 	switch {
