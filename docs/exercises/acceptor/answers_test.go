@@ -172,6 +172,37 @@ func TestRightAnswers(t *testing.T) {
 	}
 }
 
+// TestSubtleAnswers checks the score of solutions that never choose two values in the small systems.
+func TestSubtleAnswers(t *testing.T) {
+	testflags.OnlySlow(t)
+	grading.NotNow(t)
+	for part, accept := range map[string]func(a *answer, from node.ID, m synod.Accept){
+		"refuses": func(a *answer, from node.ID, m synod.Accept) { // never accepts a second value
+			if a.accepted.Number != 0 && a.accepted.Value != m.Proposal.Value {
+				a.send(from, synod.Nack{Number: m.Proposal.Number, Promised: a.promised})
+				return
+			}
+			acceptAsPromise(a, from, m)
+		},
+		"crash": func(a *answer, from node.ID, m synod.Accept) { // raises its promise after persisting
+			if m.Proposal.Number < a.promised {
+				a.send(from, synod.Nack{Number: m.Proposal.Number, Promised: a.promised})
+				return
+			}
+			a.accepted = m.Proposal
+			a.persist(a.promised, a.accepted)
+			a.promised = m.Proposal.Number
+			a.sendWhenDurable(from, synod.Accepted(m))
+		},
+	} {
+		for _, m := range grading.Grade(parts(student(prepareByTheBook, accept), 1000)) {
+			if failed := m.Wrong != ""; failed != (m.Part.Name == part) {
+				t.Errorf("only %s must fail, but the result of %s is %q", part, m.Part.Name, m.Wrong)
+			}
+		}
+	}
+}
+
 // TestWrongAnswers checks that each buggy solution fails the expected part, and that the report
 // shows two different values being chosen.
 func TestWrongAnswers(t *testing.T) {

@@ -16,6 +16,8 @@ import (
 	"testing"
 
 	"quorumlab/internal/grading"
+	"quorumlab/internal/grading/acceptor"
+	"quorumlab/node"
 )
 
 // CallLimit is the maximum wall-clock time that one call to the student's code may take.
@@ -54,9 +56,13 @@ type Report = grading.Report
 // only Done is set.
 type Result = grading.Result
 
-// Test grades the parts, logs the report, and fails t unless every part earns all its points. It
-// skips t if go test was run without the -grade flag. If the student's code terminates the process,
-// only the current part fails, and grading continues in a new process.
+// Test grades the parts, logs the report, and fails t unless every part earns all its points. With
+// the -grade flag, if the student's code terminates the process, only the current part fails, and
+// grading continues in a new process.
+//
+// Without -grade, Test skips t unless the package's code differs from the skeleton, whose checksum
+// the -grade.skeleton flag records in the file skeleton.sum. If that file is missing, Test always
+// requires -grade.
 func Test(t *testing.T, parts []Part) {
 	t.Helper()
 	grading.Test(t, parts)
@@ -66,8 +72,8 @@ func Test(t *testing.T, parts []Part) {
 // panics earns no points.
 func Grade(parts []Part) Report { return grading.Grade(parts) }
 
-// NotNow skips t if go test was run with the -grade flag. Call it in tests of the exercise itself,
-// so that they do not run while a student's solution is being graded.
+// NotNow skips t if [Test] grades a solution in this test run. Call it in tests of the exercise
+// itself, so that they do not run while a student's solution is being graded.
 func NotNow(t *testing.T) { grading.NotNow(t) }
 
 // Calling restarts the grader's timeout, and must precede each call to the student's code. The
@@ -93,4 +99,11 @@ func Page(name string) (string, error) { return grading.Page(name) }
 // after any other failure, the error includes the command's output.
 func RunGo(folder string, replaced map[string]string, command string, arguments ...string) error {
 	return grading.RunGo(folder, replaced, command, arguments...)
+}
+
+// NewAcceptorChecker returns the checker that the acceptor exercise uses to compare the replies of a
+// single acceptor with the rules in Paxos Made Simple. The checker tries every short sequence of
+// requests and crashes, and then the given number of long random sequences.
+func NewAcceptorChecker(newAcceptor node.Factory, randomRuns int) *acceptor.Checker {
+	return acceptor.NewChecker(newAcceptor, randomRuns)
 }
