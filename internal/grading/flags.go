@@ -16,6 +16,7 @@ import (
 // and results.
 var (
 	gradeEnabled bool
+	newSkeleton  bool
 	pages        string
 	results      string
 )
@@ -32,6 +33,7 @@ func init() {
 		return // register the flags only in test binaries
 	}
 	flag.BoolVar(&gradeEnabled, "grade", false, "grade your solution")
+	flag.BoolVar(&newSkeleton, "grade.skeleton", false, "record the current code as the exercise's skeleton, which is graded only with -grade")
 	flag.StringVar(&pages, "grade.pages", "", "write HTML failure reports to `DIR` (default: out in the module root)")
 	flag.StringVar(&results, "grade.results", "", "write each part's result to `FILE` as JSON Lines")
 	// The student's package is initialized before the flags are parsed, and could exit during
@@ -44,11 +46,26 @@ func init() {
 	}
 }
 
-// NotNow skips t if go test was run with the -grade flag. Call it in tests of the exercise itself,
-// so that they do not run while a student's solution is being graded.
-func NotNow(t *testing.T) {
+// isGrading reports whether this test run grades a solution, either because of the -grade flag or
+// because the student has started the exercise.
+func isGrading(t *testing.T) bool {
+	t.Helper()
 	if gradeEnabled {
-		t.Skip("-grade runs only TestGrade")
+		return true
+	}
+	changed, err := started(exerciseDir)
+	if err != nil {
+		t.Fatalf("cannot compare the exercise with its skeleton: %v", err)
+	}
+	return changed
+}
+
+// NotNow skips t if [Test] grades a solution in this test run. Call it in tests of the exercise
+// itself, so that they do not run while a student's solution is being graded.
+func NotNow(t *testing.T) {
+	t.Helper()
+	if isGrading(t) {
+		t.Skip("only TestGrade runs while a solution is being graded")
 	}
 }
 

@@ -241,12 +241,21 @@ type Result struct {
 	NotTried bool   `json:"notTried,omitempty"`
 }
 
-// Test grades the parts, logs the report, and fails t unless every part earns all its points. It
-// skips t if go test was run without the -grade flag. If the student's code terminates the process,
-// only the current part fails.
+// Test grades the parts, logs the report, and fails t unless every part earns all its points. With
+// the -grade flag, if the student's code terminates the process, only the current part fails, and
+// grading continues in a new process.
+//
+// Without -grade, Test skips t unless the package's code differs from the skeleton, whose checksum
+// the -grade.skeleton flag records in the file skeleton.sum. If that file is missing, Test always
+// requires -grade.
 func Test(t *testing.T, parts []Part) {
 	t.Helper()
-	if !gradeEnabled {
+	if newSkeleton {
+		if err := recordSkeleton(exerciseDir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !isGrading(t) {
 		t.Skip("pass -grade to grade your solution")
 	}
 	var lines io.Writer = io.Discard
