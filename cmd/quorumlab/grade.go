@@ -52,7 +52,7 @@ Exit codes: 0 graded, 2 bad input, 3 interrupted.`,
 	c.Flags().StringVar(&f.Out, "out", f.Out, "write the table to `FILE`, and the reports to a directory next to it")
 	c.Flags().StringVar(&f.Exercise, "exercise", "", "grade only exercise `NAME`, and award no points for other exercises")
 	c.Flags().StringVar(&f.Gradescope, "gradescope", "", "grade DIR as a single submission, and write Gradescope's results.json to `FILE`")
-	c.Flags().IntVar(&f.Seeds, "seeds", 0, "number of seeds per stage of the raft and paxos exercises (default: 800 to 3000)")
+	c.Flags().IntVar(&f.Seeds, "seeds", 0, "number of seeds per stage of the orders, raft and paxos exercises (default: 50 for orders, otherwise 800 to 3000)")
 	c.Flags().DurationVar(&f.Timeout, "timeout", f.Timeout, "time limit per student and exercise")
 	return c
 }
