@@ -32,6 +32,10 @@ var similarOperators = map[token.Token][]string{
 // comparison.
 var numericSuffixes = []string{"Term", "Ballot", "Instance", "Index", "TermOf(n)", "term", "number", "attempts"}
 
+func isNumeric(operand string) bool {
+	return slices.ContainsFunc(numericSuffixes, func(ending string) bool { return strings.HasSuffix(operand, ending) })
+}
+
 func (e *editor) replace(n ast.Node, code, name string) {
 	e.edits = append(e.edits, edit{n.Pos(), n.End(), code, name})
 }
@@ -158,7 +162,7 @@ func (e *editor) operator(x *ast.BinaryExpr) {
 			e.change(x, "("+left+" + 1) / 2", "(n+1)/2")
 		}
 	case token.EQL, token.NEQ:
-		if !slices.ContainsFunc(numericSuffixes, func(ending string) bool { return strings.HasSuffix(left, ending) }) {
+		if !isNumeric(left) {
 			return
 		}
 	}

@@ -58,8 +58,9 @@ func mutantTurn(turns *int) {
 `
 
 // Program returns the source of a file that contains all the mutants of solution, along with their
-// names. Mutants are numbered from 1. Program mutates only the named functions, or all methods if
-// no functions are named.
+// names. Mutants are numbered from 1. If no functions are named, Program mutates all methods.
+// Otherwise it mutates only the named functions, and can afford to try every position of each
+// statement and every operator in each comparison too.
 func Program(solution string, functions ...string) (program string, names []string, err error) {
 	file, err := parser.ParseFile(token.NewFileSet(), "solution.go", solution, parser.SkipObjectResolution)
 	if err != nil {
@@ -76,6 +77,9 @@ func Program(solution string, functions ...string) (program string, names []stri
 		e := &editor{source: s}
 		if slices.Contains(functions, f.Name.Name) || len(functions) == 0 && f.Recv != nil {
 			ast.Inspect(f.Body, e.visit)
+		}
+		if slices.Contains(functions, f.Name.Name) {
+			ast.Inspect(f.Body, e.visitThoroughly)
 		}
 		b.WriteString(s.between(written, f.Pos()))
 		written = f.End()
