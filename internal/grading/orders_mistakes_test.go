@@ -138,6 +138,21 @@ var wrongConsumers = []struct {
 	stage, name, report string
 	consume             consumer
 }{
+	{"delivery", "extends the lease by nanoseconds", redelivered + `Each Ack arrives after the lease has expired`, forEachDelivery(func(q shop.Queue, b shop.Bank, d shop.Delivery) {
+		_ = q.Extend(d, 15)
+		_ = b.Charge(d.Order, keyOf(d))
+		_ = q.Ack(d)
+	})},
+	{"delivery", "acknowledges only the first delivery, too late", redelivered + `until a consumer acknowledges it`, forEachDelivery(func(q shop.Queue, b shop.Bank, d shop.Delivery) {
+		if done, _ := b.Charged(d.Order); !done {
+			_ = b.Charge(d.Order, keyOf(d))
+			time.Sleep(time.Minute)
+			_ = q.Ack(d)
+		}
+	})},
+	{"delivery", "acknowledges another message", redelivered + `passes the delivery unchanged`, afterCharge(func(q shop.Queue, d shop.Delivery, _ error) {
+		_ = q.Ack(shop.Delivery{Order: d.Order, Message: d.Message})
+	})},
 	{"delivery", "never acknowledges", redelivered + `until a consumer acknowledges it`, afterCharge(func(shop.Queue, shop.Delivery, error) {})},
 	{"delivery", "never charges", notCharged, settleAfter(func(shop.Queue, shop.Bank, shop.Delivery) error { return nil })},
 	{"delivery", "one key for all", sameKey, chargeWith(func(shop.Delivery) string { return "key" })},
@@ -258,6 +273,11 @@ var wrongConsumers = []struct {
 		return b.Charge(d.Order, keyOf(d))
 	})},
 
+	{"slow-consumer", "extends the lease after the charge", redelivered + `every Extend arrives too late`, forEachDelivery(func(q shop.Queue, b shop.Bank, d shop.Delivery) {
+		if b.Charge(d.Order, keyOf(d)) == nil && q.Extend(d, time.Minute) == nil {
+			_ = q.Ack(d)
+		}
+	})},
 	{"poison", "waits for the bank to change its mind", redelivered + `Use Reject to remove it`, afterCharge(func(q shop.Queue, d shop.Delivery, err error) {
 		if err == nil {
 			_ = q.Ack(d)

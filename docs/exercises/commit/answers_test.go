@@ -121,6 +121,10 @@ func TestFlaws(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var lost []string
 			for _, m := range grading.Grade(parts(c.rule)) {
+				const step = "commits entry 1 (term 1), because Index returns 1 with Term=3, Commit=0, Match="
+				if c.lost == "figure-8" && m.Wrong != "" && !strings.Contains(m.Wrong, step) {
+					t.Errorf("the report omits the step that commits the entry:\n%s", m.Wrong)
+				}
 				if m.Wrong != "" {
 					lost = append(lost, m.Part.Name)
 				}

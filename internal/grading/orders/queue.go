@@ -1,6 +1,7 @@
 package orders
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"time"
@@ -141,6 +142,11 @@ func (q *queue) settle(from node.ID, c call) (err error) {
 		_, err = command.Result(q.apply(command))
 		effect = "sets the lease to expire in " + c.lease.String()
 	}
+	late := errors.Is(err, mq.ErrLeaseExpired)
+	settles := c.operation != extend || late
+	if known := q.run.orderWith(id); known != nil && settles {
+		known.lastSettled = settlement{operation: c.operation, late: late, delivery: known.deliveries}
+	}
 	if refusal, ok := err.(*mq.Error); ok {
 		step.Kind, effect = picture.Dropped, "returns an error: "+refusal.Code.Error()
 	}
@@ -158,6 +164,9 @@ func (q *queue) deliver() {
 			break
 		}
 		d := received.Deliveries[0]
+		if known := q.run.orderWith(q.orderIn(d.Body).ID); known != nil {
+			known.deliveries++
+		}
 		q.env.Send(q.waiting[0], answer{delivery: shop.Delivery{Order: q.orderIn(d.Body), Message: int(d.Message), Attempt: int(d.Attempt)}})
 		q.waiting = q.waiting[1:]
 	}

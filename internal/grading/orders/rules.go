@@ -130,18 +130,29 @@ func (r *run) explainEndless(m *machine) (summary, hint string) {
 		if !r.queue.has(ordersQueue, o) {
 			continue
 		}
-		summary = fmt.Sprintf("order %d is redelivered forever", o.ID)
-		switch o.kind {
-		case poisoned:
-			return summary, "The bank will never accept this order. Use Reject to remove it from the queue."
-		case slow:
-			return summary, "The charge takes longer than the lease, so every Ack arrives too late. The consumer can extend its lease."
-		case slow | poisoned:
-			return summary, "The bank takes longer than the lease to decline this order, so every Reject arrives too late. The consumer can extend its lease."
-		}
-		return summary, "A message remains in the queue until a consumer acknowledges it, even if it is a duplicate of an order that has already been charged."
+		return fmt.Sprintf("order %d is redelivered forever", o.ID), o.redeliveryHint()
 	}
 	return fmt.Sprintf("%s never stops making calls", m.name), "Once all orders have been processed, the machines must block in Next and Receive."
+}
+
+// redeliveryHint explains why o never leaves the queue.
+func (o *order) redeliveryHint() string {
+	const recent = 5 // an older call does not explain the latest deliveries
+	last := o.lastSettled
+	if o.deliveries-last.delivery > recent {
+		last = settlement{}
+	}
+	switch {
+	case last.late && o.kind.is(slow):
+		return fmt.Sprintf("The bank takes longer than the lease to respond, so every %s arrives too late. The consumer can extend its lease before it calls the bank.", last.operation)
+	case last.late:
+		return fmt.Sprintf("Each %s arrives after the lease has expired, so it has no effect. Check how long the consumer sleeps, and the duration that it passes to Extend, such as 15*time.Second.", last.operation)
+	case last.operation != "":
+		return fmt.Sprintf("The consumer calls %s, but a copy of the order remains in the queue. Check that it passes the delivery unchanged, and does not publish the order again each time.", last.operation)
+	case o.kind.is(poisoned):
+		return "The bank will never accept this order. Use Reject to remove it from the queue."
+	}
+	return "A message remains in the queue until a consumer acknowledges it, even if it is a duplicate of an order that has already been charged."
 }
 
 // repeats reports whether the last ten calls were all calls to op.
