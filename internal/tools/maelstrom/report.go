@@ -22,7 +22,9 @@ type Report struct {
 	RealTime string       `json:"realTime,omitempty"` // why the test ran in real time
 	Seeds    []SeedResult `json:"seeds"`
 	Shrunk   *Summary     `json:"shrunk,omitempty"`
-	Folder   string       `json:"folder,omitempty"`
+	// ShrinkTimedOut reports whether shrinking stopped at the limit that --shrink specifies.
+	ShrinkTimedOut bool   `json:"shrinkTimedOut,omitempty"`
+	Folder         string `json:"folder,omitempty"`
 
 	command func(flags ...string) string // see Options.Command
 	replay  string
@@ -191,6 +193,9 @@ func (r *Report) Text(paint func(verdict string) string) string {
 		b.field("files", "%s", r.Folder)
 	}
 	r.writeWarning(&b)
+	if r.ShrinkTimedOut {
+		b.field("shrinking", "Stopped at its time limit, so a smaller run may exist. Use --shrink to raise the limit.")
+	}
 	if r.Shrunk != nil {
 		r.writeShrunk(&b)
 	} else if r.Problem != "" {

@@ -2,6 +2,7 @@ package maelstrom
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -11,8 +12,8 @@ import (
 )
 
 // shrink returns a smaller run with the same failure as r. It returns nil if shrinking is disabled,
-// inapplicable or unsuccessful.
-func (t *test) shrink(r *run) *run {
+// inapplicable or unsuccessful. It also reports whether shrinking stopped at its time limit.
+func (t *test) shrink(r *run) (small *run, timedOut bool) {
 	switch invariant := r.Failure.Invariant; {
 	case t.Shrink == 0 || t.ctx.Err() != nil || t.program.realTime != "" || t.replay != nil || r.differs.exists() || r.verdict() != linearizability.VerdictViolation,
 		r.wasStopped() || t.Rate == 0 || len(r.Operations) == 0 || invariant == answersSetup,
@@ -21,20 +22,21 @@ func (t *test) shrink(r *run) *run {
 		slices.Contains(r.driver.malformed, r.driver.violation()),
 		// with few requests, these checks could fail by chance
 		invariant == answersRequests || invariant == available && t.availability() < 1:
-		return nil
+		return nil, false
 	}
 	defer t.Working("shrinking the failing run")()
 	ctx, cancel := context.WithTimeout(t.ctx, t.Shrink)
 	defer cancel()
 	best, _, err := lab.Shrink(ctx, t.guess(ctx, r), t.scenario(nil), t.protocol(t.Options, t.program.runner, nil), lab.Budget{}, nil)
+	timedOut = errors.Is(ctx.Err(), context.DeadlineExceeded)
 	if err != nil {
-		return nil
+		return nil, timedOut
 	}
-	small := t.run(t.Options, best.Seed, &best)
+	small = t.run(t.Options, best.Seed, &best)
 	if small.Err != nil || small.Failure != r.Failure {
-		return nil
+		return nil, timedOut
 	}
-	return small
+	return small, timedOut
 }
 
 // guess returns a smaller failing run from which shrinking can start, because the shrinker can

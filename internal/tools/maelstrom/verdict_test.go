@@ -256,6 +256,19 @@ func TestReportIdentifiesStaleService(t *testing.T) {
 	assert.NotContains(t, text, "stale")
 }
 
+func TestReportStatesThatShrinkingTimedOut(t *testing.T) {
+	o := small("lin-kv")
+	o.TimeLimit, o.Shrink = 1, time.Nanosecond
+	r, text := runFakes(t, o, func(n *fakeNode, request object) object {
+		if request["type"] == "write" && request["value"] != 0.0 {
+			return failingAfterApplying(0)(n, request)
+		}
+		return correct(n, request)
+	})
+	assert.True(t, r.ShrinkTimedOut)
+	assert.Contains(t, text, "Stopped at its time limit")
+}
+
 func TestShrunkRunReportsTimesInSeconds(t *testing.T) {
 	o := small("lin-kv")
 	o.TimeLimit, o.Shrink = 1, time.Hour
@@ -268,6 +281,7 @@ func TestShrunkRunReportsTimesInSeconds(t *testing.T) {
 	require.NotNil(t, r.Shrunk, text)
 	assert.Equal(t, 2, r.Shrunk.Operations.all(), text)
 	assert.Regexp(t, `called at 0\.\d{4}s`, text)
+	assert.NotContains(t, text, "time limit")
 
 	early := driver{calls: []*call{{time: 10_000_001}}}
 	assert.Equal(t, "client c2, called at 0.0100s, at 7", early.inRunTerms("client 1002, called at 10000001, at 7"))
