@@ -62,15 +62,23 @@ func (s steered) Forbidden() *node.Violation {
 // combined memory use of the largest concurrent runs.
 const maxMemory = 2 << 30
 
+// longCall is the time without progress after which a pending call is blamed for the memory use. While
+// calls still return, the one that happens to be running need not be the one that allocates.
+const longCall = 200 * time.Millisecond
+
 // watched calls run, a search by package steer, under a watchdog. It abandons the call and returns
 // an error if the search stops making progress or its heap exceeds maxMemory.
 func watched(run func()) error {
 	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, idle time.Duration) error {
 		switch {
 		case idle > grading.CallLimit:
-			return fmt.Errorf("stopped: a call to your code did not return%s", stack.InCode(watchdog.Stacks()))
+			return fmt.Errorf("stopped: a call to your code did not return%s", stack.Stuck(watchdog.Stacks()))
 		case watchdog.HeapExceeds(maxMemory):
-			return fmt.Errorf("stopped: your code used more than %d GiB of memory%s", maxMemory>>30, stack.InCode(watchdog.Stacks()))
+			position := ""
+			if idle > longCall {
+				position = stack.Stuck(watchdog.Stacks())
+			}
+			return fmt.Errorf("stopped: your code used more than %d GiB of memory%s", maxMemory>>30, position)
 		}
 		return nil
 	})

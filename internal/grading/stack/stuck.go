@@ -1,0 +1,67 @@
+package stack
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// maxStuckLines limits the positions that Stuck reports.
+const maxStuckLines = 4
+
+var (
+	// frame matches a stack frame, and captures its function call and its location.
+	frame = regexp.MustCompile(`(?m)^(\S.*)\n(\t.*)`)
+	// busy matches the header of a goroutine that is not blocked.
+	busy = regexp.MustCompile(`^goroutine \d+ [^\[\n]*\[(running|runnable)`)
+)
+
+// Stuck returns the position of a call to the student's code that has not returned, formatted as
+// " (in raft.go:40, called from raft.go:25)", or "" if there is no such call. The stacks argument
+// contains the traces of all goroutines, and must be taken after the grader has stopped making progress.
+//
+// The position includes the callers, because an endless loop may spend its time in a correct helper.
+func Stuck(stacks []byte) string {
+	var lines []string
+	for goroutine := range strings.SplitSeq(string(stacks), "\n\n") {
+		found := pendingCall(goroutine)
+		// A blocked call may only be waiting for a lock that a busy call holds.
+		if len(found) > 0 && busy.MatchString(goroutine) {
+			lines = found
+			break
+		}
+		if len(lines) == 0 {
+			lines = found
+		}
+	}
+	if len(lines) == 0 {
+		return ""
+	}
+	lines = slices.Compact(lines)
+	return " (in " + strings.Join(lines[:min(len(lines), maxStuckLines)], ", called from ") + ")"
+}
+
+// pendingCall returns the student's positions in the trace of one goroutine, innermost first. It
+// returns nil for two kinds of goroutine that the grader is not waiting for: those that are themselves
+// waiting for the grader, and those that the student's code started.
+func pendingCall(goroutine string) (lines []string) {
+	goroutine, _, _ = strings.Cut(goroutine, "\ncreated by ")
+	calledByGrader := false
+	for _, m := range frame.FindAllStringSubmatch(goroutine, -1) {
+		call, position := m[1], Lines(m[2])
+		switch {
+		case len(position) > 0:
+			lines = append(lines, position...)
+			calledByGrader = false
+		case !strings.HasPrefix(call, "quorumlab/"):
+		case len(lines) == 0 && !busy.MatchString(goroutine):
+			return nil
+		default:
+			calledByGrader = true
+		}
+	}
+	if !calledByGrader {
+		return nil
+	}
+	return lines
+}

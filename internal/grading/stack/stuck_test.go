@@ -1,0 +1,85 @@
+package stack
+
+import (
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/internal/system/watchdog"
+)
+
+// scene runs goroutines that stay in the student's code until the test ends.
+type scene struct {
+	arrived chan bool
+	release chan bool
+	stop    atomic.Bool
+}
+
+// waitInGrader is like a call to the queue in the orders exercise.
+func (s *scene) waitInGrader() {
+	s.arrived <- true
+	<-s.release
+}
+
+func TestStuckBlamesOnlyTheCallThatTheGraderAwaits(t *testing.T) {
+	type call = func(*scene)
+	for name, c := range map[string]struct {
+		calls []call
+		want  string
+	}{
+		"only waiting machines":           {[]call{waits, waits}, ""},
+		"a loop among waiting machines":   {[]call{waits, loops, waits}, " (in orders.go:20)"},
+		"a deadlock among them":           {[]call{waits, blocks, waits}, " (in orders.go:30)"},
+		"a loop and a blocked call":       {[]call{blocks, loops, blocks}, " (in orders.go:20)"},
+		"a loop in a helper":              {[]call{waits, callsLoop}, " (in orders.go:20, called from orders.go:40)"},
+		"a busy goroutine of the student": {[]call{startsLoop, blocks}, " (in orders.go:30)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &scene{arrived: make(chan bool), release: make(chan bool)}
+			var running sync.WaitGroup
+			for _, student := range c.calls {
+				running.Go(func() { student(s) })
+				<-s.arrived
+			}
+			// The goroutines need a few more instructions to block.
+			var got string
+			for i := 0; i == 0 || got != c.want && i < 100; i++ {
+				runtime.Gosched()
+				got = Stuck(watchdog.Stacks())
+			}
+			assert.Equal(t, c.want, got)
+			s.stop.Store(true)
+			close(s.release)
+			running.Wait()
+		})
+	}
+}
+
+// The line directives make the following functions appear to be a student's code.
+
+//line /home/ada/docs/exercises/orders/orders.go:10
+func waits(s *scene) { s.waitInGrader() }
+
+//line /home/ada/docs/exercises/orders/orders.go:19
+func loops(s *scene) {
+	for s.arrived <- true; !s.stop.Load(); {
+	}
+}
+
+//line /home/ada/docs/exercises/orders/orders.go:28
+func blocks(s *scene) {
+	s.arrived <- true
+	<-s.release
+}
+
+//line /home/ada/docs/exercises/orders/orders.go:40
+func callsLoop(s *scene) { loops(s) }
+
+//line /home/ada/docs/exercises/orders/orders.go:50
+func startsLoop(s *scene) {
+	var background sync.WaitGroup
+	background.Go(func() { loops(s) })
+}
