@@ -68,6 +68,19 @@ func TestGraderRunsEachSeedOnce(t *testing.T) {
 	assert.Equal(t, 1, boots)
 }
 
+// A stage that follows a half-passed stage runs only its simple cases, and their failure needs an example too.
+func TestSimpleCaseIsShown(t *testing.T) {
+	grading.NotNow(t)
+	testflags.OnlySlow(t)
+	t.Chdir(t.TempDir())
+	for _, g := range graders {
+		parts := g.exercise.Parts(func(node.Env, []node.ID, rsm.StateMachine, int) node.Handler { return idle{} })
+		var shown *grading.Counterexample
+		require.ErrorAs(t, parts[1].Simple(), &shown, g.name)
+		assert.FileExists(t, shown.Page)
+	}
+}
+
 // idle is a server that does nothing.
 type idle struct{}
 

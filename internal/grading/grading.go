@@ -135,7 +135,8 @@ func (g *grader) mark(p Part) Mark {
 	if m.Wrong != "" && p.Simple != nil && !g.stopped {
 		o := g.try(p, p.Simple)
 		m.Half = o.Text == ""
-		if !tried {
+		if !tried && !m.Half {
+			o.Text = "a simple case also fails (fix the earlier stage first): " + o.Text
 			m.recordFailure(o)
 		}
 	}

@@ -53,4 +53,5 @@ func TestHalfPointsAndWarnings(t *testing.T) {
 	}
 	assert.Equal(t, []int{10, 5, 5, 0, 0}, points)
 	assert.Contains(t, r.String(), "a: warning: odd")
+	assert.Contains(t, r.String(), "d: a simple case also fails (fix the earlier stage first): wrong")
 }

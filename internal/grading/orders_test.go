@@ -160,6 +160,18 @@ func TestOrdersCorrectSolutionsPass(t *testing.T) {
 	}
 }
 
+// A stage that follows a half-passed stage runs only its simple cases, and their failure needs an example too.
+func TestOrdersSimpleCaseIsShown(t *testing.T) {
+	grading.NotNow(t)
+	testflags.OnlySlow(t)
+	t.Chdir(t.TempDir())
+	parts := ordersgrader.Parts(t, noSource, orders.Produce, chargeWith(func(shop.Delivery) string { return "" }))
+	var shown *grading.Counterexample
+	require.ErrorAs(t, parts[2].Simple(), &shown)
+	assert.Contains(t, shown.Text, "C1 publishes order")
+	assert.FileExists(t, shown.Page)
+}
+
 func TestOrdersSkeletonEarnsNoPoints(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlySlow(t)

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -51,15 +52,19 @@ func TestStartedExerciseIsGradedWithoutTheFlag(t *testing.T) {
 func TestHangIsBlamedOnItsLine(t *testing.T) {
 	grading.NotNow(t)
 	testflags.OnlyExhaustive(t) // waits for grading.CallLimit in each case
+	const spin = "for i := 0; i >= 0; i = i * i % 7 {}"
 	for _, c := range []struct{ exercise, before, hang string }{
-		{"orders", "outbox.Remove(", "for {}"},
-		{"orders", "d := queue.Receive()", "for {}"},
-		{"orders", "d := queue.Receive()", "for { time.Sleep(time.Second) }"},
+		{"orders", "outbox.Remove(", spin},
+		{"orders", "delivery := queue.Receive()", spin},
+		{"orders", "delivery := queue.Receive()", "for { time.Sleep(time.Second) }"},
 		{"acceptor", "a.send(from, synod.Nack{Number: m.Number", "select {}"},
+		{"raft", "s.Snapshot = s.Machine.Snapshot()", spin},
+		{"paxos", "s.Promises[from] = m", "select {}"},
 	} {
 		solution := edited(t, solutionOf(t, c.exercise), c.before, "if true { "+c.hang+" }\n"+c.before)
 		before, _, _ := strings.Cut(solution, c.hang)
-		out, _ := goTest(t, c.exercise, solution, "-grade")
-		assert.Regexp(t, fmt.Sprintf(`did not return \(in %s.go:%d\b`, c.exercise, strings.Count(before, "\n")+1), out)
+		out, _ := goTest(t, c.exercise, solution, "-grade", "-quorumlab.seeds=2")
+		first := regexp.MustCompile(c.exercise + `\.go:\d+`).FindString(out)
+		assert.Equal(t, fmt.Sprintf("%s.go:%d", c.exercise, strings.Count(before, "\n")+1), first, out)
 	}
 }

@@ -73,6 +73,22 @@ func TestItFits(t *testing.T) {
 	}
 }
 
+// TestPanicShowsItsInput checks that the report of a panic includes the arguments of Index.
+func TestPanicShowsItsInput(t *testing.T) {
+	grading.NotNow(t)
+	report := grading.Grade(parts(func(l Leader) uint64 {
+		if l.Last > l.Commit && l.TermOf(l.Commit+1) != l.Term {
+			panic("an old entry")
+		}
+		return reference(l)
+	}))
+	for _, m := range report[1:] {
+		if !strings.Contains(m.Wrong, "with Term=") || !strings.Contains(m.Wrong, "panic: an old entry") {
+			t.Errorf("%s: got %q, want the leader's state and the panic", m.Part.Name, m.Wrong)
+		}
+	}
+}
+
 // TestFlaws checks that each buggy rule fails exactly the expected parts.
 func TestFlaws(t *testing.T) {
 	testflags.OnlySlow(t) // searches every schedule for each buggy rule

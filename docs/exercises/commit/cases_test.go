@@ -35,8 +35,16 @@ func repeated(rule func(Leader) uint64) func(Leader) uint64 {
 }
 
 // leaders calls do for every leader state with up to five members, three log entries and three
-// terms. It stops at the first error.
+// terms. It stops at the first error or panic.
 func leaders(do func(l Leader, log []uint64) error) error {
+	try := func(l Leader, log []uint64) (err error) {
+		defer func() {
+			if reason := recover(); reason != nil {
+				err = fmt.Errorf("%s,\n%w", describe(l, log), grading.Panicked(reason))
+			}
+		}()
+		return do(l, log)
+	}
 	var logs [][]uint64
 	for a := range uint64(3) {
 		logs = append(logs, []uint64{a + 1})
@@ -60,7 +68,7 @@ func leaders(do func(l Leader, log []uint64) error) error {
 							return log[index-1]
 						},
 					}
-					if err := do(l, log); err != nil {
+					if err := try(l, log); err != nil {
 						return err
 					}
 				}

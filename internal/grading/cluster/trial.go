@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -23,6 +24,7 @@ type trial struct {
 	reported  map[string]bool // rules already reported to the student; shared by all stages
 	probes    steer.Probes    // measured batch size limits of the solution; shared by all stages
 	forbidden *steer.Finding  // first steered run that deviated from the paper, or nil
+	tried     bool            // whether try has run
 }
 
 const (
@@ -36,6 +38,7 @@ const (
 
 // try runs the stage. If a run fails, the error contains its failure report.
 func (t *trial) try() error {
+	t.tried = true
 	if err := t.adaptStage(); err != nil {
 		return err
 	}
@@ -53,14 +56,17 @@ func (t *trial) try() error {
 }
 
 // trySimple runs the stage with only its easier fault schedule, [Stage.Simple], which is worth half
-// the points. It does not shrink a failing run, because the student should first fix the failure
-// that try reported.
+// the points. If try has run, its failure is the one that the report shows, so trySimple does not
+// shrink a failing run or replace the stage's page.
 func (t *trial) trySimple() error {
 	if err := t.adaptStage(); err != nil {
 		return err
 	}
 	simple := *t.stage
 	simple.only = simple.Simple
+	if !t.tried {
+		return t.simulate(&simple, 0, simpleSeeds)
+	}
 	var f *failedRun
 	err := t.guarded(&simple, func(scenario lab.Scenario) {
 		f = t.searcher(scenario, &simple, t.newServer, noSteps).search(simpleSeeds)
@@ -69,7 +75,7 @@ func (t *trial) trySimple() error {
 		return err
 	}
 	description, _, _ := strings.Cut(f.description, "\n")
-	return fmt.Errorf("a simple case also fails (fix the earlier stage first): %s", description)
+	return errors.New(description)
 }
 
 func (t *trial) adaptStage() error {

@@ -91,8 +91,12 @@ func Parts(t *testing.T, source fs.FS, produce func(shop.Outbox, shop.Queue), co
 			before = stages[i-1]
 			part.Needs = []string{before.name}
 		}
-		part.Try = func() error { return s.try(code) }
-		part.Simple = func() error { return s.trySimple(code, before) }
+		tried := false
+		part.Try = func() error {
+			tried = true
+			return s.try(code)
+		}
+		part.Simple = func() error { return s.trySimple(code, before, tried) }
 		parts = append(parts, part)
 	}
 	return parts
@@ -110,7 +114,9 @@ func (s stage) try(code *student) error {
 	return s.report(shrink(code, failed))
 }
 
-func (s stage) trySimple(code *student, before stage) error {
+// trySimple runs only the stage's simple cases. If try has run, its failure is the one that the report
+// shows, so trySimple does not replace the stage's page.
+func (s stage) trySimple(code *student, before stage, tried bool) error {
 	err := s.checkSource(code)
 	if err != nil {
 		return err
@@ -119,7 +125,10 @@ func (s stage) trySimple(code *student, before stage) error {
 	if failed == nil {
 		return nil
 	}
-	return fmt.Errorf("a simple case also fails (fix the earlier stage first): %s: %s", failed.failure.rule, failed.failure.summary)
+	if tried {
+		return fmt.Errorf("%s: %s", failed.failure.rule, failed.failure.summary)
+	}
+	return s.report(failed)
 }
 
 // checkSource rejects mutable package-level variables in the stages that have crashes and multiple

@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -41,6 +42,17 @@ func Stuck(stacks []byte) string {
 	return " (in " + strings.Join(lines[:min(len(lines), maxStuckLines)], ", called from ") + ")"
 }
 
+// describeFrame returns the position of a frame, or the name of its function if the line is unknown.
+// The compiler assigns line 1 to the jump in an empty loop.
+func describeFrame(call, position string) string {
+	if !strings.HasSuffix(position, ":1") {
+		return position
+	}
+	qualified := path.Base(call[:strings.LastIndex(call, "(")])
+	_, function, _ := strings.Cut(qualified, ".")
+	return "function " + function
+}
+
 // pendingCall returns the student's positions in the trace of one goroutine, innermost first. It
 // returns nil for two kinds of goroutine that the grader is not waiting for: those that are themselves
 // waiting for the grader, and those that the student's code started.
@@ -51,7 +63,7 @@ func pendingCall(goroutine string) (lines []string) {
 		call, position := m[1], Lines(m[2])
 		switch {
 		case len(position) > 0:
-			lines = append(lines, position...)
+			lines = append(lines, describeFrame(call, position[0]))
 			calledByGrader = false
 		case !strings.HasPrefix(call, "quorumlab/"):
 		case len(lines) == 0 && !busy.MatchString(goroutine):

@@ -1,10 +1,10 @@
 package stack
 
 import (
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -45,17 +45,24 @@ func TestStuckBlamesOnlyTheCallThatTheGraderAwaits(t *testing.T) {
 				<-s.arrived
 			}
 			// The goroutines need a few more instructions to block.
-			var got string
-			for i := 0; i == 0 || got != c.want && i < 100; i++ {
-				runtime.Gosched()
-				got = Stuck(watchdog.Stacks())
-			}
-			assert.Equal(t, c.want, got)
+			assert.EventuallyWithT(t, func(t *assert.CollectT) {
+				assert.Equal(t, c.want, Stuck(watchdog.Stacks()))
+			}, time.Minute, time.Millisecond)
 			s.stop.Store(true)
 			close(s.release)
 			running.Wait()
 		})
 	}
+}
+
+func TestStuckNamesTheFunctionOfAnEmptyLoop(t *testing.T) {
+	const dump = `goroutine 7 [runnable]:
+quorumlab/docs/exercises/raft.(*Server).Start(0xc000012345)
+	/home/ada/docs/exercises/raft/raft.go:1 +0x5
+quorumlab/internal/grading/steer.(*world).boot(...)
+	/home/ada/internal/grading/steer/world.go:40 +0x5
+`
+	assert.Equal(t, " (in function (*Server).Start)", Stuck([]byte(dump)))
 }
 
 // The line directives make the following functions appear to be a student's code.
