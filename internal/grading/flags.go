@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"quorumlab/internal/grading/skeleton"
 	"quorumlab/internal/grading/supervisor"
 )
 
@@ -26,6 +27,9 @@ var (
 // supervisor.
 var journal *supervisor.Journal
 
+// exerciseDir is the directory of the package under test, before any test changes the working directory.
+var exerciseDir, _ = os.Getwd()
+
 var gradeFlag = regexp.MustCompile(`^--?grade(=(?i:1|t|true))?$`)
 
 func init() {
@@ -33,7 +37,7 @@ func init() {
 		return // register the flags only in test binaries
 	}
 	flag.BoolVar(&gradeEnabled, "grade", false, "grade your solution")
-	flag.BoolVar(&newSkeleton, "grade.skeleton", false, "record the current code as the exercise's skeleton, which is graded only with -grade")
+	flag.BoolVar(&newSkeleton, "skeleton", false, "record the current code as the exercise's skeleton, which is graded only with -grade")
 	flag.StringVar(&pages, "grade.pages", "", "write HTML failure reports to `DIR` (default: out in the module root)")
 	flag.StringVar(&results, "grade.results", "", "write each part's result to `FILE` as JSON Lines")
 	// The student's package is initialized before the flags are parsed, and could exit during
@@ -53,7 +57,7 @@ func isGrading(t *testing.T) bool {
 	if gradeEnabled {
 		return true
 	}
-	changed, err := started(exerciseDir)
+	changed, err := skeleton.Changed(exerciseDir)
 	if err != nil {
 		t.Fatalf("cannot compare the exercise with its skeleton: %v", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorumlab/internal/grading/skeleton"
 	"quorumlab/internal/grading/supervisor"
 	"quorumlab/internal/text/table"
 )
@@ -247,12 +248,12 @@ type Result struct {
 // grading continues in a new process.
 //
 // Without -grade, Test skips t unless the package's code differs from the skeleton, whose checksum
-// the -grade.skeleton flag records in the file skeleton.sum. If that file is missing, Test always
+// the -skeleton flag records in the file skeleton.sum. If that file is missing, Test always
 // requires -grade.
 func Test(t *testing.T, parts []Part) {
 	t.Helper()
 	if newSkeleton {
-		if err := recordSkeleton(exerciseDir); err != nil {
+		if err := skeleton.Record(exerciseDir); err != nil {
 			t.Fatal(err)
 		}
 	}

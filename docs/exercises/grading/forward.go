@@ -61,7 +61,7 @@ type Result = grading.Result
 // grading continues in a new process.
 //
 // Without -grade, Test skips t unless the package's code differs from the skeleton, whose checksum
-// the -grade.skeleton flag records in the file skeleton.sum. If that file is missing, Test always
+// the -skeleton flag records in the file skeleton.sum. If that file is missing, Test always
 // requires -grade.
 func Test(t *testing.T, parts []Part) {
 	t.Helper()

@@ -1,4 +1,4 @@
-package grading
+package skeleton
 
 import (
 	"os"
@@ -28,24 +28,24 @@ func TestOnlyChangedCodeCountsAsStarted(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "a.go"), []byte(skeleton), 0o644))
-		require.NoError(t, recordSkeleton(dir))
+		require.NoError(t, Record(dir))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, c.file), []byte(c.text), 0o644))
-		got, err := started(dir)
+		got, err := Changed(dir)
 		require.NoError(t, err)
 		assert.Equal(t, c.want, got, name)
 
-		require.NoError(t, os.Remove(filepath.Join(dir, skeletonFile)))
-		got, err = started(dir)
+		require.NoError(t, os.Remove(filepath.Join(dir, sumFile)))
+		got, err = Changed(dir)
 		require.NoError(t, err)
 		assert.False(t, got, "%s, without a checksum", name)
 	}
 }
 
 func TestEveryExerciseHasASkeletonChecksum(t *testing.T) {
-	graders, err := filepath.Glob("../../docs/exercises/*/grade_test.go")
+	graders, err := filepath.Glob("../../../docs/exercises/*/grade_test.go")
 	require.NoError(t, err)
 	require.NotEmpty(t, graders)
 	for _, grader := range graders {
-		assert.FileExists(t, filepath.Join(filepath.Dir(grader), skeletonFile))
+		assert.FileExists(t, filepath.Join(filepath.Dir(grader), sumFile))
 	}
 }

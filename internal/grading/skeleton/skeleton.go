@@ -1,4 +1,6 @@
-package grading
+// Package skeleton detects whether a student has started an exercise. Such an exercise is graded even
+// without the -grade flag, because a skipped test would print the same "ok" as a correct solution.
+package skeleton
 
 import (
 	"crypto/sha256"
@@ -13,18 +15,14 @@ import (
 	"strings"
 )
 
-// skeletonFile is the file in an exercise's directory that contains the checksum of the code as it
-// was handed out. Once the code differs, go test grades it even without -grade, because a skipped
-// test would print the same "ok" as a correct solution.
-const skeletonFile = "skeleton.sum"
+// sumFile is the file in an exercise's directory that contains the checksum of the code as it was
+// handed out.
+const sumFile = "skeleton.sum"
 
-// exerciseDir is the directory of the package under test, before any test changes the working directory.
-var exerciseDir, _ = os.Getwd()
-
-// started reports whether the code in dir differs from its skeleton. It returns false if dir has no
-// skeletonFile.
-func started(dir string) (bool, error) {
-	recorded, err := os.ReadFile(filepath.Join(dir, skeletonFile))
+// Changed reports whether the code in dir differs from its skeleton. It returns false if no skeleton
+// has been recorded.
+func Changed(dir string) (bool, error) {
+	recorded, err := os.ReadFile(filepath.Join(dir, sumFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -35,13 +33,13 @@ func started(dir string) (bool, error) {
 	return sum != strings.TrimSpace(string(recorded)), err
 }
 
-// recordSkeleton makes the current code in dir its skeleton.
-func recordSkeleton(dir string) error {
+// Record makes the current code in dir its skeleton.
+func Record(dir string) error {
 	sum, err := checksum(dir)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, skeletonFile), []byte(sum+"\n"), 0o644)
+	return os.WriteFile(filepath.Join(dir, sumFile), []byte(sum+"\n"), 0o644)
 }
 
 // checksum returns a hash of the Go files that the go command compiles in dir, excluding tests.
