@@ -18,6 +18,7 @@ import (
 	"strings"
 	"testing"
 
+	"quorumlab/internal/grading/skeleton"
 	"quorumlab/internal/grading/supervisor"
 	"quorumlab/internal/text/table"
 )
@@ -135,7 +136,8 @@ func (g *grader) mark(p Part) Mark {
 	if m.Wrong != "" && p.Simple != nil && !g.stopped {
 		o := g.try(p, p.Simple)
 		m.Half = o.Text == ""
-		if !tried {
+		if !tried && !m.Half {
+			o.Text = "a simple case also fails (fix the earlier stage first): " + o.Text
 			m.recordFailure(o)
 		}
 	}
@@ -241,12 +243,21 @@ type Result struct {
 	NotTried bool   `json:"notTried,omitempty"`
 }
 
-// Test grades the parts, logs the report, and fails t unless every part earns all its points. It
-// skips t if go test was run without the -grade flag. If the student's code terminates the process,
-// only the current part fails.
+// Test grades the parts, logs the report, and fails t unless every part earns all its points. With
+// the -grade flag, if the student's code terminates the process, only the current part fails, and
+// grading continues in a new process.
+//
+// Without -grade, Test skips t unless the package's code differs from the skeleton, whose checksum
+// the -skeleton flag records in the file skeleton.sum. If that file is missing, Test always
+// requires -grade.
 func Test(t *testing.T, parts []Part) {
 	t.Helper()
-	if !gradeEnabled {
+	if newSkeleton {
+		if err := skeleton.Record(exerciseDir); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if !isGrading(t) {
 		t.Skip("pass -grade to grade your solution")
 	}
 	var lines io.Writer = io.Discard

@@ -73,6 +73,22 @@ func TestItFits(t *testing.T) {
 	}
 }
 
+// TestPanicShowsItsInput checks that the report of a panic includes the arguments of Index.
+func TestPanicShowsItsInput(t *testing.T) {
+	grading.NotNow(t)
+	report := grading.Grade(parts(func(l Leader) uint64 {
+		if l.Last > l.Commit && l.TermOf(l.Commit+1) != l.Term {
+			panic("an old entry")
+		}
+		return reference(l)
+	}))
+	for _, m := range report[1:] {
+		if !strings.Contains(m.Wrong, "with Term=") || !strings.Contains(m.Wrong, "panic: an old entry") {
+			t.Errorf("%s: got %q, want the leader's state and the panic", m.Part.Name, m.Wrong)
+		}
+	}
+}
+
 // TestFlaws checks that each buggy rule fails exactly the expected parts.
 func TestFlaws(t *testing.T) {
 	testflags.OnlySlow(t) // searches every schedule for each buggy rule
@@ -121,6 +137,10 @@ func TestFlaws(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var lost []string
 			for _, m := range grading.Grade(parts(c.rule)) {
+				const step = "commits entry 1 (term 1), because Index returns 1 with Term=3, Commit=0, Match="
+				if c.lost == "figure-8" && m.Wrong != "" && !strings.Contains(m.Wrong, step) {
+					t.Errorf("the report omits the step that commits the entry:\n%s", m.Wrong)
+				}
 				if m.Wrong != "" {
 					lost = append(lost, m.Part.Name)
 				}
