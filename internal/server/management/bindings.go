@@ -158,12 +158,17 @@ func (r *request) unbind() (any, error) {
 		}
 		for _, b := range x.Bindings {
 			if d := bindingOf(x, b); d.Kind == kinds[r.names[1]] && string(d.Destination) == r.names[2] && d.propertiesKey() == r.names[3] {
-				if b.Label == "" {
-					b.Label = mq.NoLabel
-				}
-				return r.fenced(func(q front.Queue) error { return ignoreNotFound(front.Tell(q, mq.Unbind(b))) })
+				return r.fenced(func(q fence) error { return deleteBinding(q, b) })
 			}
 		}
 	}
 	return nil, errNotFound
+}
+
+// deleteBinding deletes a binding from a listing, unless another client has already deleted it.
+func deleteBinding(q front.Queue, b mq.Bind) error {
+	if b.Label == "" {
+		b.Label = mq.NoLabel
+	}
+	return ignoreNotFound(front.Tell(q, mq.Unbind(b)))
 }

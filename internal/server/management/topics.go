@@ -13,7 +13,6 @@ import (
 	"quorumlab/internal/server/topicview"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
-	"quorumlab/mq/front"
 )
 
 func (r *request) readTopics() (v topicview.View, err error) {
@@ -144,7 +143,7 @@ func (r *request) produce(t topics.TopicState) (any, error) {
 }
 
 func (r *request) purgeTopic(t topics.TopicState) (any, error) {
-	return r.fenced(func(q front.Queue) error {
+	return r.fenced(func(q fence) error {
 		for i := range t.Partitions {
 			trimmed, err := topicview.Ask(q, topics.DeleteRecords{Partition: topics.Partition{Topic: t.Name, Index: int32(i)}, Before: -1})
 			if err != nil {
