@@ -8,20 +8,37 @@ import (
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// command is the import path of the quorumlab command.
-const command = "quorumlab/cmd/quorumlab"
+const (
+	module  = "quorumlab"
+	command = module + "/cmd/quorumlab" // import path of the quorumlab command
+)
 
-// Quorumlab returns the command line that runs quorumlab with these arguments.
+// Quorumlab returns the command line that runs quorumlab with these arguments. In a user's module,
+// the line first adds the command, whose libraries are not part of the installation.
 func Quorumlab(arguments ...string) string {
-	// running in a browser, a test, or another program that imports our packages
-	if testing.Testing() || built().Path != command {
-		return Line(append([]string{"go", "run", command}, arguments...)...)
+	if !testing.Testing() && built().Path == command {
+		return invocation(append(program(os.Args[0]), arguments...)...)
 	}
-	return invocation(append(program(os.Args[0]), arguments...)...)
+	// running in a browser, a test, or another program that imports our packages
+	line := Line(append([]string{"go", "run", command}, arguments...)...)
+	if isDependency(built()) {
+		return Line("go", "get", "-tool", command) + "; " + line // older versions of PowerShell have no &&
+	}
+	return line
+}
+
+// IsQuorumlab reports whether line was returned by [Quorumlab].
+func IsQuorumlab(line string) bool { return strings.HasPrefix(line, Quorumlab()+" ") }
+
+// isDependency reports whether a program obtained Quorumlab through a replace directive, as opposed
+// to being built in a clone, or in a workspace that includes a clone.
+func isDependency(program *debug.BuildInfo) bool {
+	return slices.ContainsFunc(program.Deps, func(m *debug.Module) bool { return m.Path == module && m.Replace != nil })
 }
 
 // Self returns the command line that started this program.
