@@ -236,15 +236,11 @@ func (c *cluster) awaitState(id node.ID, what string, holds func(*mq.Machine, br
 	}, waitLimit, 10*time.Millisecond, "server %d: %s", id, what)
 }
 
-// requireWhole checks that the given servers are the members, that all of them apply a new message,
-// and that the queue delivers every acknowledged message exactly once. It empties the queue.
-func (c *cluster) requireWhole(members ...node.ID) {
+// awaitReplicas waits until the given servers are the members, and have applied as much as server ahead.
+func (c *cluster) awaitReplicas(ahead node.ID, members ...node.ID) {
 	c.t.Helper()
-	last := members[len(members)-1]
-	c.awaitReady(last)
-	c.publish(last, 1, 0)
 	var applied uint64
-	c.awaitState(last, "cannot be inspected", func(_ *mq.Machine, s broker.Status) bool {
+	c.awaitState(ahead, "cannot be inspected", func(_ *mq.Machine, s broker.Status) bool {
 		applied = uint64(s.Applied)
 		return true
 	})
@@ -253,6 +249,16 @@ func (c *cluster) requireWhole(members ...node.ID) {
 			return assert.ObjectsAreEqual(members, s.Members) && uint64(s.Applied) >= applied
 		})
 	}
+}
+
+// requireWhole checks that the given servers are the members, that all of them apply a new message,
+// and that the queue delivers every acknowledged message exactly once. It empties the queue.
+func (c *cluster) requireWhole(members ...node.ID) {
+	c.t.Helper()
+	last := members[len(members)-1]
+	c.awaitReady(last)
+	c.publish(last, 1, 0)
+	c.awaitReplicas(last, members...)
 	var delivered []string
 	for {
 		receive := mq.Receive{Queue: "q", Consumer: 1, Max: 10}
