@@ -32,7 +32,7 @@ func Quorumlab(arguments ...string) string {
 	return line
 }
 
-// IsQuorumlab reports whether line was returned by [Quorumlab].
+// IsQuorumlab reports whether line runs quorumlab in the way that [Quorumlab] does.
 func IsQuorumlab(line string) bool { return strings.HasPrefix(line, Quorumlab()+" ") }
 
 // isDependency reports whether a program obtained Quorumlab through a replace directive, as opposed
