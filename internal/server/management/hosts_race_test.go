@@ -3,6 +3,7 @@ package management_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"net/http"
 	"strings"
 	"testing"
@@ -77,6 +78,12 @@ func beginRequest(t *testing.T, a api, line string) *pausedRequest {
 
 func (p *pausedRequest) resume() {
 	p.link.heal()
+	synctest.Wait()
+}
+
+// advance lets the request submit the command that it is holding back, and then stalls it again.
+func (p *pausedRequest) advance() {
+	p.link.releaseHeld()
 	synctest.Wait()
 }
 
@@ -159,6 +166,9 @@ func TestAbandonedDeletionSparesNewVhost(t *testing.T) {
 				time.Sleep(stall / 2)
 
 				status, _ := r.client.do(t, deleteHost)
+				if status == http.StatusServiceUnavailable { // the request cannot tell the old host from a new one
+					status, _ = r.client.do(t, deleteHost)
+				}
 				require.Contains(t, []int{http.StatusNoContent, http.StatusNotFound}, status)
 				r.client.must(t, createHost)
 				r.publish()
@@ -188,5 +198,62 @@ func TestCreationWaitsForAbandonedDeletion(t *testing.T) {
 		r.publish()
 		time.Sleep(time.Minute)
 		r.requireNewHost()
+	})
+}
+
+// A deletion waits for another one, whose client then creates the host again and publishes.
+func TestWaitingDeletionSparesNewVhost(t *testing.T) {
+	waited := 0
+	for _, createsAgain := range []bool{false, true} {
+		atEachStep(t, fmt.Sprint(createsAgain), func(t *testing.T, commands int) (wasPaused bool) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newHostRace(t)
+				first := r.begin(deleteHost, commands)
+				wasPaused = first.link.isHolding()
+				second := r.begin(deleteHost, math.MaxInt)
+				isWaiting := second.status == 0
+				first.resume()
+				if createsAgain {
+					r.client.must(t, createHost)
+					r.publish()
+				}
+				time.Sleep(time.Minute)
+				if createsAgain {
+					r.requireNewHost()
+				} else {
+					require.ElementsMatch(t, []int{http.StatusNoContent, http.StatusNotFound}, []int{first.status, second.status})
+				}
+				if isWaiting {
+					waited++
+				}
+			})
+			return wasPaused
+		})
+	}
+	assert.NotZero(t, waited)
+}
+
+// A queue's declaration stalls while its host is deleted, makes some progress, and finishes after
+// another client has created the host and that queue again.
+func TestLateDeclarationSparesNewVhost(t *testing.T) {
+	atEachStep(t, "declaration", func(t *testing.T, commands int) (wasPaused bool) {
+		for progress := range 6 {
+			synctest.Test(t, func(t *testing.T) {
+				r := newHostRace(t)
+				r.client.must(t, "DELETE /api/queues/v/q")
+				declaration := r.begin("PUT /api/queues/v/q", commands)
+				wasPaused = declaration.link.isHolding()
+				r.client.must(t, deleteHost)
+				for range progress {
+					declaration.advance()
+				}
+				r.client.must(t, createHost)
+				r.publish()
+				declaration.resume()
+				time.Sleep(time.Minute)
+				r.requireNewHost()
+			})
+		}
+		return wasPaused
 	})
 }
