@@ -35,6 +35,24 @@ func describeShortcuts(s Settings) (sentences []string) {
 	return sentences
 }
 
+// The invariants of the built-in protocols that concern reads.
+const (
+	readsWaitInvariant  = "Reads Wait for a Round That Began After Them"
+	freshReadsInvariant = "Reads See What Was Carried Out Before Them"
+)
+
+// bypassesInvariant reports whether the settings let servers respond to reads that the named invariant does
+// not examine, and that need not satisfy it.
+func bypassesInvariant(s Settings, name string) bool {
+	switch name {
+	case readsWaitInvariant:
+		return s.Reads == ReadLocal || s.Reads == ReadLease
+	case freshReadsInvariant:
+		return s.Reads == ReadLocal
+	}
+	return false
+}
+
 // withShortcuts returns the environment in which a server's executor follows the settings.
 func withShortcuts(env node.Env, s Settings) node.Env {
 	if shortcutsIn(s) == "" {

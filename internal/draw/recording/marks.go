@@ -74,8 +74,8 @@ func marksOf(r *Run) []Mark {
 			add(i, mark.Kind, int(e.Machine)-1, mark.Text)
 		}
 	}
-	if r.Broken != nil {
-		marks = append(marks, Mark{At: r.Broken.At, Event: r.Broken.Event, Kind: "violation", Server: -1, Text: r.Failure})
+	for _, v := range r.Violations {
+		marks = append(marks, Mark{At: v.At, Event: v.Event, Kind: "violation", Server: -1, Text: v.Headline})
 	}
 	slices.SortStableFunc(marks, func(a, b Mark) int { return cmp.Compare(a.Event, b.Event) })
 	count := make(map[string]int)

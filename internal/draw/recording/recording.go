@@ -29,24 +29,24 @@ type Recording struct {
 	Fingerprint string `json:"fingerprint"`
 	Note        string `json:"note,omitempty"` // see [Link.Note]
 
-	Verdict  string        `json:"verdict"` // "ok", "violation" or "unknown"
-	Failure  string        `json:"failure"` // description of the violation, if any
-	Why      string        `json:"why"`     // which response was incorrect, if that explains the failure
-	FailedAt time.Duration `json:"failedAt"`
+	Verdict    string               `json:"verdict"` // "ok", "violation" or "unknown"
+	Failure    string               `json:"failure"` // description of the verdict's violation, if any
+	Properties []runrecord.Property `json:"properties"`
+	Violations []Violation          `json:"violations"` // in chronological order
+	Broken     *Violation           `json:"broken"`     // the element of Violations that the verdict reports, or nil
+	Stopped    bool                 `json:"stopped"`    // whether a violation ended the run
 
 	Length  time.Duration `json:"length"`
 	Events  uint64        `json:"events"`
 	Servers []string      `json:"servers"`
 	Clients []string      `json:"clients"`
 	// Messages lists the message types, most important first.
-	Messages   []string         `json:"messages"`
-	Legend     node.Legend      `json:"legend"`
-	Faults     []Fault          `json:"faults"`
-	Marks      []Mark           `json:"marks"`   // all marks except commits
-	Commits    []Commit         `json:"commits"` // stored compactly, because there can be thousands
-	Roles      [][]Turn         `json:"roles"`   // role changes, indexed by server
-	Invariants []node.Invariant `json:"invariants"`
-	Broken     *Broken          `json:"broken"`
+	Messages []string    `json:"messages"`
+	Legend   node.Legend `json:"legend"`
+	Faults   []Fault     `json:"faults"`
+	Marks    []Mark      `json:"marks"`   // all marks except commits
+	Commits  []Commit    `json:"commits"` // stored compactly, because there can be thousands
+	Roles    [][]Turn    `json:"roles"`   // role changes, indexed by server
 	// Conditions lists the changes to the paused servers, wiped disks and cut links. It is nil for a
 	// run that lab.Explore found, whose only faults are crashes and plain network partitions.
 	Conditions []runrecord.Condition `json:"conditions"`
@@ -107,12 +107,10 @@ type ExpectedSpan struct {
 	Label string        `json:"label"`
 }
 
-// Broken identifies the invariant that a run violates, and the time and event at which the
-// violation occurs.
-type Broken struct {
-	Name  string        `json:"name"`
-	At    time.Duration `json:"at"`
-	Event uint64        `json:"event"`
+// Violation is a violation of a property, together with the last event at or before its time.
+type Violation struct {
+	runrecord.Violation
+	Event uint64 `json:"event"`
 }
 
 // Position is a point in a run, given as a time and the number of the last event at or before that
@@ -158,15 +156,11 @@ func describeRun(run *Run, own int) *Run {
 		Title: cmp.Or(r.Scenario.Title, r.Scenario.Name, "A run"), About: r.Scenario.Story, Fingerprint: fmt.Sprintf("%016x", r.Fingerprint),
 		Verdict: r.Verdict.String(), Failure: r.Violation,
 		Length: r.Length, Events: uint64(len(run.times)), Messages: messagesOf(closeUp), Legend: closeUp.Legend,
-		Invariants: r.CheckedInvariants(), Roles: rolesOf(closeUp), Conditions: closeUp.Conditions,
+		Roles: rolesOf(closeUp), Conditions: closeUp.Conditions,
 		Requests: r.Scenario.Workload.Driver == nil && len(r.Scenario.Clients) > 0,
 		Servers:  []string{}, Clients: []string{}, Times: []time.Duration{},
 	}
-	if r.Violation != "" {
-		run.FailedAt = r.FailedAt()
-		run.Broken = &Broken{r.Failure.Invariant, run.FailedAt, run.EventAt(run.FailedAt)}
-		run.Why = r.Report.Explain().String()
-	}
+	run.addChecks()
 	for _, span := range r.BrokenSpans() {
 		run.Expected = append(run.Expected, ExpectedSpan{span.Start, span.End, span.Label})
 	}
@@ -179,6 +173,20 @@ func describeRun(run *Run, own int) *Run {
 	run.marks = marksOf(run)
 	run.splitMarks()
 	return run
+}
+
+func (r *Run) addChecks() {
+	checks := r.Result.Checks()
+	r.Properties = append([]runrecord.Property{}, checks.Properties...)
+	r.Violations = []Violation{}
+	r.Stopped = checks.Stopped
+	for _, found := range checks.Violations {
+		v := Violation{found, r.EventAt(found.At)}
+		r.Violations = append(r.Violations, v)
+		if v.IsReported {
+			r.Broken = &v
+		}
+	}
 }
 
 // rolesOf returns the changes in each server's role or term.

@@ -1,0 +1,245 @@
+package lab
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"quorumlab/internal/simulation/runrecord"
+	"quorumlab/internal/text/digits"
+	"quorumlab/lab/workload"
+	"quorumlab/linearizability"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// Checks exists for Quorumlab's player. It reports until when each property is known to have held, and
+// explains each violation in the words of a failure report.
+func (r *Result) Checks() runrecord.Checks {
+	c := checkReport{Result: r, violatedFrom: make(map[string]time.Duration)}
+	c.addHistoryViolation()
+	c.addOtherViolations()
+	slices.SortStableFunc(c.violations, func(a, b runrecord.Violation) int { return cmp.Compare(a.At, b.At) })
+
+	checks := runrecord.Checks{Violations: c.violations, Stopped: r.extent.stopped}
+	for _, i := range r.CheckedInvariants() {
+		checks.Properties = append(checks.Properties, c.property(i))
+	}
+	return checks
+}
+
+// checkReport collects the result of [Result.Checks].
+type checkReport struct {
+	*Result
+	violations []runrecord.Violation
+	// violatedFrom contains the earliest time at which each violated property may have been violated.
+	violatedFrom map[string]time.Duration
+}
+
+// The reasons why the result for a property is unknown.
+const (
+	stillRunning   = "The clients' history is checked when the run has finished."
+	stoppedEarly   = "Checking stops at the first violated invariant, so others may be violated too."
+	notRecorded    = "This run does not record how far the checks got."
+	undated        = "A check of the whole run found a violation, but cannot tell when it began."
+	historyUnknown = "The check of the clients' history was skipped or incomplete."
+	lostTerm       = "A server has lost synced data, which may include its term."
+	livenessDoubt  = "The run does not show whether the service recovers."
+)
+
+// property returns the result for one of the run's CheckedInvariants.
+func (c *checkReport) property(i node.Invariant) runrecord.Property {
+	p := runrecord.Property{Name: i.Name, Text: i.Text}
+	p.HeldUntil, p.Doubt = c.acceptedUntil(i.Name)
+	if from, isViolated := c.violatedFrom[i.Name]; isViolated && from < p.HeldUntil {
+		p.HeldUntil, p.Doubt = from, undated
+	}
+	return p
+}
+
+// acceptedUntil returns how much of the run the checker of a property accepted, and why it accepted no more.
+func (c *checkReport) acceptedUntil(name string) (until time.Duration, doubt string) {
+	e, p := &c.extent, c.planned()
+	isOfHistory := name == appliedOnce || slices.ContainsFunc(p.historyInvariants(), func(i node.Invariant) bool { return i.Name == name })
+	switch {
+	case bypassesInvariant(p.Settings, name):
+		return 0, fmt.Sprintf("With reads=%s, reads bypass the mechanism that some invariants check.", p.Settings.Reads)
+	case !e.isJudged && e.invariantsUntil == 0:
+		return 0, notRecorded
+	case name == termsInvariant && c.firstDataLoss() < e.invariantsUntil:
+		return c.firstDataLoss(), lostTerm
+	case !isOfHistory:
+		return e.invariantsUntil, stoppedEarly
+	case !e.isJudged:
+		return 0, stillRunning
+	case name == livenessFailure.Invariant:
+		return throughoutIf(c.showsRecovery(), livenessDoubt)
+	case name == undrained:
+		return throughoutIf(e.clientsFinished, livenessDoubt)
+	case name == linearizable && p.omitsReads:
+		return 0, historyUnknown
+	case name == linearizable && e.rejected != nil:
+		return c.violatedFrom[name], undated
+	case name == linearizable && c.Messages != nil: // a queue may pass its rules without this check
+		return throughoutIf(e.historyAccepted && len(c.checks.Linearizable) > 0, historyUnknown)
+	}
+	return throughoutIf(e.historyAccepted, historyUnknown)
+}
+
+// termsInvariant is checked only between restarts, because a crash may lose a term that was not yet synced.
+const termsInvariant = "Terms Never Go Down"
+
+// firstDataLoss returns when a fault first destroyed synced data, or runrecord.Throughout if none did.
+func (r *Result) firstDataLoss() time.Duration {
+	first := runrecord.Throughout
+	for _, h := range r.injected.hits {
+		if h.DataLostAt > 0 {
+			first = min(first, h.DataLostAt)
+		}
+	}
+	return first
+}
+
+func throughoutIf(isAccepted bool, doubt string) (time.Duration, string) {
+	if isAccepted {
+		return runrecord.Throughout, ""
+	}
+	return 0, doubt
+}
+
+// showsRecovery reports whether the liveness check passed, in this run or in a longer run with the same faults.
+func (r *Result) showsRecovery() bool {
+	return r.TooSlow == "" && cmp.Or(r.recovery, r).checks.Resumed > 0
+}
+
+// add records a violation of a property that may have been violated since the time from.
+func (c *checkReport) add(v runrecord.Violation, from time.Duration) {
+	c.violations = append(c.violations, v)
+	if known, ok := c.violatedFrom[v.Name]; !ok || from < known {
+		c.violatedFrom[v.Name] = from
+	}
+}
+
+// addHistoryViolation adds the first violation of linearizability. The checker may report any violation in
+// the history, so the verdict's violation is added too if it is a later one.
+func (c *checkReport) addHistoryViolation() {
+	rejected := c.extent.rejected
+	if rejected == nil {
+		return
+	}
+	from, until, report := rejected.firstViolation()
+	report.Names, report.Times = machinesOf(c.Operations), timesOf(c.Operations)
+	first := c.withVerdict(linearizabilityFailure, describeNoOrder(report))
+	first.Report = report
+	v := first.violationAt(c.timeOfReturn(until))
+	if c.Failure == linearizabilityFailure {
+		reported := c.violationAt(c.FailedAt())
+		reported.IsReported = true
+		completesBoth := slices.ContainsFunc(c.Report.Core, func(o linearizability.Operation) bool { return o.Return == until })
+		switch {
+		case !completesBoth && reported.At > v.At:
+			c.add(reported, reported.At)
+		case c.Report.Explain().OfCore: // the shorter history may allow an explanation that names the correct response
+			v.At, v.IsReported = reported.At, true
+		default:
+			v = reported
+		}
+	}
+	c.add(v, c.timeOfReturn(from))
+}
+
+// timeOfReturn converts the logical time of a response to virtual time.
+func (r *Result) timeOfReturn(logical int64) time.Duration {
+	for _, o := range r.Operations {
+		if o.Return == logical {
+			return o.Ended
+		}
+	}
+	return r.Length // a script's final reads are not among its operations
+}
+
+// addOtherViolations adds the violations that addHistoryViolation does not describe.
+func (c *checkReport) addOtherViolations() {
+	all := checkExtent{found: slices.Clone(c.extent.found)}
+	if c.Violation != "" {
+		all.add(foundViolation{class: c.Failure, at: c.FailedAt()})
+	}
+	for _, v := range c.tolerated {
+		all.add(foundViolation{class: v.class, text: v.text, at: c.Length})
+	}
+	for _, found := range all.found {
+		if found.class == linearizabilityFailure && c.extent.rejected != nil {
+			continue
+		}
+		var from time.Duration
+		if found.isOnset {
+			from = found.at
+		}
+		switch {
+		case found.class != c.Failure:
+			c.add(c.withVerdict(found.class, found.text).violationAt(found.at), from)
+		case found.isOnset:
+			c.add(c.reportedViolation(found.at), from)
+		default:
+			c.add(c.reportedViolation(c.FailedAt()), from)
+		}
+	}
+}
+
+// reportedViolation describes the violation that determines the run's verdict.
+func (r *Result) reportedViolation(at time.Duration) runrecord.Violation {
+	v := r.violationAt(at)
+	if r.extent.followUp != nil {
+		v = r.extent.followUp.violationAt(at)
+		v.Headline += " A follow-up run found this violation."
+	}
+	v.IsReported = true
+	return v
+}
+
+// withVerdict returns a copy of r whose verdict is another violation.
+func (r *Result) withVerdict(class Class, text string) *Result {
+	other := *r
+	other.Violation, other.Report, other.details = "", linearizability.Report{}, violationDetails{}
+	other.setViolation(class, text)
+	return &other
+}
+
+// violationAt describes the violation in r's verdict, and dates it to the given time.
+func (r *Result) violationAt(at time.Duration) runrecord.Violation {
+	report, name := reporterOf(r), r.Failure.invariantLabel()
+	headline := report.headline()
+	if r.Failure.Judge != Expected && !strings.Contains(strings.ToLower(headline), strings.ToLower(name)) {
+		headline = name + ": " + headline
+	}
+	if r.Failure == linearizabilityFailure {
+		conclusion := r.shortcutSuffix() + "."
+		if sentence, found := strings.CutSuffix(headline, conclusion); found {
+			headline = sentence + report.describeEarlierOperations() + conclusion
+		}
+	}
+	details := strings.Join(abridged(unindented(report.moreOfViolation())), "\n")
+	return runrecord.Violation{Name: name, At: at, Headline: visible(headline), Details: visible(details)}
+}
+
+// describeEarlierOperations returns a sentence to append to the headline of a linearizability violation, or
+// "". It names the operations that rule out the wrong response, which a failure report shows in its timeline.
+func (r reporter) describeEarlierOperations() string {
+	why := r.Report.Explain()
+	if why.OfCore || why.Failed.Outcome != 0 || r.clients.queueRequests != nil {
+		return ""
+	}
+	var clauses []string
+	for _, earlier := range why.Because {
+		if o := r.operationOf(earlier); o != nil {
+			client := sim.Name(workload.ClientID(o.Machine))
+			clauses = append(clauses, fmt.Sprintf("%s's %s had already completed at %s", client, r.describeOperation(o), digits.Timestamp(o.Ended)))
+		}
+	}
+	if clauses == nil {
+		return ""
+	}
+	return ". " + strings.Join(clauses, ", and ")
+}

@@ -1,0 +1,120 @@
+package lab
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/simulation/runrecord"
+	"quorumlab/lab/workload"
+	"quorumlab/node"
+	"quorumlab/sim"
+)
+
+// heldAt returns the names of the properties that are known to hold at a time.
+func heldAt(checks runrecord.Checks, at time.Duration) (names []string) {
+	for _, p := range checks.Properties {
+		if at < p.HeldUntil {
+			names = append(names, p.Name)
+		}
+	}
+	return names
+}
+
+func violatedIn(checks runrecord.Checks) (names []string) {
+	for _, v := range checks.Violations {
+		names = append(names, v.Name)
+	}
+	return names
+}
+
+func TestChecksOfPassingRunsAllHold(t *testing.T) {
+	for _, name := range []string{"steady", "leader-crash", "queue-steady"} {
+		s, err := ByName(name)
+		require.NoError(t, err)
+		r := Run(s, Raft, 1)
+		assert.Len(t, heldAt(r.Checks(), r.Length), len(r.CheckedInvariants()), name)
+		assert.Empty(t, r.Checks().Violations, name)
+	}
+}
+
+func TestChecksOfUncheckedRunClaimNothing(t *testing.T) {
+	r, err := Measure(Scenario{Duration: time.Second, Clients: []Load{{Rate: 20}}}, Raft, 1, func(*sim.World) {})
+	require.NoError(t, err)
+	assert.Empty(t, heldAt(r.Checks(), 0))
+}
+
+// A run may continue after a violation, but its invariant checker is no longer reliable.
+func TestChecksStopAtViolationThatIsSetAside(t *testing.T) {
+	const restart = 600 * time.Millisecond
+	wiped := Scenario{
+		Duration: time.Second, Clients: []Load{{Rate: 20}}, Set: map[string]string{"leader": "S1"},
+		Schedule: sim.Schedule{sim.Wipe{Span: sim.Between(500*time.Millisecond, restart), Target: "S2"}},
+	}
+	tolerant := wiped
+	tolerant.wanted = linearizable
+	for name, s := range map[string]Scenario{"WantViolation": tolerant, "Only": wiped.Only("Log Matching")} {
+		r := Run(s, Raft, 1)
+		require.NoError(t, r.Err, name)
+		require.Greater(t, r.Length, restart, name)
+		checks := r.Checks()
+		assert.Contains(t, heldAt(checks, restart-1), "Log Matching", name)
+		assert.NotContains(t, heldAt(checks, restart), "Log Matching", name)
+		assert.Equal(t, name == "WantViolation", len(checks.Violations) > 0, name)
+		assert.False(t, checks.Stopped, name)
+	}
+}
+
+func TestChecksOfDriver(t *testing.T) {
+	two := []workload.Violation{{Invariant: "First", Detail: "one", At: 300 * time.Millisecond}, {Invariant: "Second", Detail: "two"}}
+	for name, c := range map[string]struct {
+		service        cannedService
+		held, violated []string
+	}{
+		"complete":   {cannedService{found: workload.Findings{Complete: true}}, []string{"First", "Second", undrained}, nil},
+		"incomplete": {cannedService{}, []string{undrained}, nil},
+		"never done": {cannedService{found: workload.Findings{Complete: true}, busy: true}, []string{"First", "Second"}, []string{undrained}},
+		"violations": {cannedService{found: workload.Findings{Complete: true, Violations: two}}, []string{undrained}, []string{"First", "Second"}},
+		"skipped": {
+			cannedService{found: workload.Findings{Complete: true}, invariants: constantChecker{&node.Violation{Invariant: "Own"}}},
+			nil, []string{"Own"},
+		},
+	} {
+		s := c.service.scenario()
+		s.Servers, s.Duration = 3, time.Second
+		s.Workload.Promises = []node.Invariant{{Name: "First"}, {Name: "Second"}}
+		checks := Run(s, Protocol{Name: "canned"}, 1).Checks()
+		assert.Equal(t, c.held, heldAt(checks, 0), name)
+		assert.Equal(t, c.violated, violatedIn(checks), name)
+	}
+}
+
+func TestBypassedInvariantsExist(t *testing.T) {
+	assert.Contains(t, Raft.invariantNames(), readsWaitInvariant)
+	assert.Subset(t, Paxos.invariantNames(), []string{readsWaitInvariant, freshReadsInvariant})
+	r := Run(Scenario{Duration: time.Second, Clients: []Load{{Rate: 20}}, Set: map[string]string{"reads": "lease"}}, Paxos, 1)
+	assert.NotContains(t, heldAt(r.Checks(), 0), readsWaitInvariant)
+	assert.Contains(t, heldAt(r.Checks(), 0), freshReadsInvariant)
+}
+
+func TestLeaderAnnotationCoversItsPeriod(t *testing.T) {
+	const crash = time.Second
+	r := Run(Scenario{
+		Duration: 2 * time.Second, Clients: []Load{{Rate: 50}},
+		Schedule: sim.Schedule{sim.Crash{Span: sim.Between(crash, 2*crash), Target: sim.Leader}},
+	}, Raft, 1)
+	require.Len(t, r.Leaders, 2)
+	leaders := r.Annotations()[1:]
+	assert.Contains(t, leaders[0].Description, " to 1.000 s")
+	assert.NotContains(t, leaders[1].Description, " to ")
+	for i, end := range []time.Duration{crash, r.Length} {
+		isMisplaced := func(o Operation) bool {
+			isCovered := leaders[i].Start <= o.Call && o.Call <= leaders[i].End
+			return isCovered != (r.Leaders[i].At <= o.Called && o.Called <= end)
+		}
+		assert.False(t, slices.ContainsFunc(r.Operations, isMisplaced), leaders[i])
+	}
+}
