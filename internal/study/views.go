@@ -19,9 +19,6 @@ type View struct {
 	Name    string  `json:"name"` // "distribution", "timeline" or "cdf"
 	Panels  []Panel `json:"panels"`
 	Caption string  `json:"caption"`
-	// Specific lists the sentences in Caption that describe only this view. The table's setup and
-	// notes may repeat them, but they would be false on any other figure.
-	Specific []string `json:"specific"`
 }
 
 // Values of View.Name.
@@ -60,7 +57,7 @@ func (t *Table) view(name string, panels []Panel, method []string) View {
 			break
 		}
 	}
-	return View{Name: name, Panels: panels, Caption: strings.Join(sentences, " "), Specific: method}
+	return View{Name: name, Panels: panels, Caption: strings.Join(sentences, " ")}
 }
 
 // Limits on the size of a view.

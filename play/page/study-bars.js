@@ -101,13 +101,13 @@
     return picture(panel, width, tall, shape("g", {}, ...grid), shape("g", {}, ...labels), ...bars);
   }
 
-  /** @type {(PartFill & {name: string})[]} */
+  /** @type {(PartFill & {name: string, label: string})[]} */
   let fills = [];
 
   /** legend returns an item for each part that the panels have. @param {StudyPanel[]} panels */
   function legend(panels) {
     const parts = panels.flatMap((panel) => panel.curves).flatMap((curve) => curve.points).flatMap((point) => point.parts ?? []);
-    return fills.filter((fill) => parts.some((part) => part.name === fill.name)).map((fill) => play.make("li", {}, play.swatch(fill), fill.name));
+    return fills.filter((fill) => parts.some((part) => part.name === fill.name)).map((fill) => play.make("li", { "data-part": fill.name }, play.swatch(fill), fill.label));
   }
 
   play.studyBars = {

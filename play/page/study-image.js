@@ -3,11 +3,12 @@
 // charts, redrawn at a width that does not depend on the window.
 
 /**
- * @typedef {object} StudyImageText
+ * @typedef {object} StudyImageText the text of the slide that the compare command saves; see study.SlideText
+ * @property {string} name of the file, without the extension
  * @property {string} title
- * @property {string} subtitle
- * @property {string[]} warnings
- * @property {string} method
+ * @property {string} finding
+ * @property {string} caption
+ * @property {string[]} notes
  */
 /** @typedef {{charts: SVGElement[], legend: HTMLElement[]}} StudyDrawing */
 
@@ -16,7 +17,6 @@
   const padding = 28;
   const innerWidth = imageWidth - 2 * padding;
   const gap = 12;
-  const lineHeight = 1.3;
   const legendSize = 14;
 
   // Slide programs do not support style sheets, so each shape gets its computed style as attributes.
@@ -46,25 +46,8 @@
   /** Returns the sample in a legend item as SVG. The page draws the swatch of a bar segment with CSS. @param {HTMLElement} item */
   function sampleOf(item) {
     const { shape } = play.studyMarks;
-    const sample = item.querySelector("svg") ?? shape("svg", { width: 16 }, ...play.studyBars.segment(item.textContent, { width: 16, height: 16 }));
+    const sample = item.querySelector("svg") ?? shape("svg", { width: 16 }, ...play.studyBars.segment(item.dataset.part, { width: 16, height: 16 }));
     return { width: Number(sample.getAttribute("width")), markup: markupOf(sample) };
-  }
-
-  /**
-   * Splits text into lines of at most the given width. A word that is wider than a line is split too.
-   * @type {(text: string, width: number, size: number, bold: boolean) => string[]}
-   */
-  function wrap(text, width, size, bold) {
-    const fits = (/** @type {string} */ line) => play.textWidth(line.trimEnd(), size, bold) <= width;
-    const words = text.match(/\S+\s*/g) ?? [];
-    /** @type {string[]} */
-    const lines = [];
-    for (const piece of words.flatMap((word) => (fits(word) ? [word] : [...word]))) {
-      const last = lines.length - 1;
-      if (last >= 0 && fits(lines[last] + piece)) lines[last] += piece;
-      else lines.push(piece);
-    }
-    return lines.map((line) => line.trimEnd());
   }
 
   /** Lists a chart's categories in full if it has shortened or omitted any. @type {(panel: StudyPanel, chart: SVGElement) => string} */
@@ -81,10 +64,9 @@
 
     /** @type {(text: string, style: {size: number, bold?: boolean, colour?: string}, left?: number, width?: number) => void} */
     write(text, { size, bold = false, colour = "ink" }, left = padding, width = innerWidth) {
-      for (const line of wrap(text, width, size, bold)) {
-        this.y += lineHeight * size;
-        this.pen.text(left, this.y - 0.3 * size, line, { size, bold, fill: play.colour(colour) });
-      }
+      const block = play.textBlock(text, width, { size, bold, fill: play.colour(colour) });
+      block.draw(this.pen, left, this.y);
+      this.y += block.height;
     }
 
     /** @type {(markup: string, left: number, top: number) => void} */
@@ -143,7 +125,7 @@
    * @param {StudyImageText} text
    * @returns {SvgImage}
    */
-  play.studyImage = (panels, draw, { title, subtitle, warnings, method }) => {
+  play.studyImage = (panels, draw, { title, finding, caption, notes }) => {
     const columns = panels.length === 4 ? 2 : Math.min(panels.length, 3);
     const width = Math.floor((innerWidth + gap) / columns) - gap;
     const { charts, legend } = draw(panels, () => width);
@@ -151,7 +133,7 @@
     const sheet = new Sheet();
     sheet.write(title, { size: 24, bold: true });
     sheet.y += 4;
-    sheet.write(subtitle, { size: 16 });
+    sheet.write(finding, { size: 16 });
     sheet.y += gap;
     sheet.drawLegend(legend);
     for (let first = 0; first < panels.length; first += columns) {
@@ -159,9 +141,8 @@
       sheet.drawRow(headings, charts.slice(first, first + columns), width);
     }
     for (const line of categories) sheet.write(line, { size: 13 });
-    if (warnings.length) sheet.write(`Note: ${warnings.join(" ")}`, { size: 13 });
-    sheet.y += 4;
-    sheet.write(method, { size: 12, colour: "muted" });
+    sheet.write(caption, { size: 14, colour: "muted" });
+    sheet.write(notes.join(" "), { size: 14, colour: "muted" });
     return sheet.finish();
   };
 })();

@@ -145,7 +145,7 @@
    * @param {...Node} children
    */
   function link(curve, point, part, ...children) {
-    const value = part ? `${part.name}, ${rounded(part.value)} ms` : point.text;
+    const value = part ? `${play.studyBars.fillOf(part.name).label}, ${rounded(part.value)} ms` : point.text;
     const label = `${point.name ?? curve.name}${point.seed ? `, seed ${point.seed}` : ""}: ${value}`;
     const attributes = { ...play.studyLinks.attributes(curve, point, part?.name), "aria-label": label };
     return shape("a", attributes, shape("title", {}, label), ...children);
