@@ -92,8 +92,20 @@ func (p *page) render(docs sources, name string, source []byte) error {
 	}
 	var b bytes.Buffer
 	err := markdown.Renderer().Render(&b, source, document)
-	p.Body = template.HTML(b.String())
+	p.Body = template.HTML(withUnbrokenFlags(b.String()))
 	return err
+}
+
+var (
+	codeElement = regexp.MustCompile(`(?s)<code[ >].*?</code>`)
+	commandFlag = regexp.MustCompile(`([ >])(--?[a-z][a-z-]*)`)
+)
+
+// withUnbrokenFlags marks the flags in code, because browsers would otherwise wrap a line after a hyphen.
+func withUnbrokenFlags(body string) string {
+	return codeElement.ReplaceAllStringFunc(body, func(code string) string {
+		return commandFlag.ReplaceAllString(code, `$1<span class="flag">$2</span>`)
+	})
 }
 
 // resolve rewrites a Markdown link to point to the corresponding page on the site, and records the
