@@ -38,6 +38,16 @@ step_browser() {
 	browser_tests
 }
 
+# The static site works in Firefox and WebKitGTK.
+step_other-browsers() {
+	need firefox-esr firefox-esr fonts-liberation
+	need WebKitWebDriver webkit2gtk-driver
+	need xvfb-run xvfb xauth
+	micromamba create -qy -p "$work/conda" -c conda-forge geckodriver
+	quorumlab play --out "$work/site"
+	PATH=$PATH:$work/conda/bin xvfb-run -a node internal/suites/browser/other_browsers.cjs "$work/site"
+}
+
 # The MQTT server responds to random sequences as Mosquitto does.
 step_mosquitto() {
 	need /usr/sbin/mosquitto mosquitto
