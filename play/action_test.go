@@ -219,3 +219,13 @@ func TestRecordedPartitionIncludesLinksOfLeader(t *testing.T) {
 		assert.Contains(t, link, leader)
 	}
 }
+
+func TestStoppedRunRejectsLaterActions(t *testing.T) {
+	const link = "sandbox/raft/1?v=6&faults=wipe,start=301ms,end=801ms,target=S2"
+	act := func(at time.Duration) error {
+		_, err := new(Engine).Call("act", fmt.Appendf(nil, `{"link": %q, "at": %d, "action": {"kind": "request", "server": 5}}`, link, at))
+		return err
+	}
+	assert.NoError(t, act(700*time.Millisecond))
+	assert.ErrorContains(t, act(801*time.Millisecond+1), "the Raft run has stopped")
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"quorumlab/internal/draw/recording"
+	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/links"
 	"quorumlab/trace"
 )
@@ -110,6 +111,10 @@ func (e *Engine) handleRun(name string, input []byte) (any, error) {
 
 // act injects the fault for a user action, and returns the recording of the modified run.
 func (e *Engine) act(l recording.Link, run *recording.Run, a arguments) (any, error) {
+	if run.Stopped && a.At >= run.Length {
+		return nil, fmt.Errorf("the %s run has stopped at a violation of %s, so nothing can happen after %s; undo an action, or go back to an earlier time",
+			run.Family, run.Result.Failure.Invariant, digits.Timestamp(run.Length))
+	}
 	f, err := faultOf(run, a.Action, a.At)
 	if err != nil {
 		return nil, err

@@ -143,7 +143,7 @@
     }));
     if (state.runs !== old || loading) return; // the user has opened another run in the meantime
     await play.replace(runs, timeName(time || runs[0].recording.position.at));
-    if (playing) play.start();
+    if (playing) play.playOn();
     if (name === "act" && values.some((v) => !v)) play.complain("The fault was added to the first run only, because it has no equivalent in the second run.");
   });
 
@@ -176,9 +176,9 @@
   // remove removes a fault of the user, and its counterpart. The engine may have begun that up to a
   // millisecond earlier or later, between two events of the other run.
   play.remove = (fault) => once(fault, () => change("remove", (i) => {
-    const { faults } = state.runs[i].recording;
+    const { faults } = state.runs[i].recording, sharesFaults = state.runs.every((_, run) => play.sharesFaults(run));
     const apart = (f) => Math.abs(f.start - fault.start);
-    const alike = faults.filter((f) => play.sharesFaults(i) && f.own && f.kind === fault.kind && apart(f) <= 1e6);
+    const alike = faults.filter((f) => sharesFaults && f.own && f.kind === fault.kind && apart(f) <= 1e6);
     const found = faults.includes(fault) ? fault : alike.sort((a, b) => apart(a) - apart(b))[0];
     return found && { index: found.index };
   }, state.time));

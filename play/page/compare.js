@@ -11,6 +11,14 @@
   const show = (runs) => play.busy(() => play.replace(runs, `${state.time / 1e6}ms`));
 
   /**
+   * Tells the user about any settings and faults that did not carry over to another protocol.
+   * @type {(family: string, omitted: string[]) => void}
+   */
+  play.reportOmitted = (family, omitted) => {
+    if (omitted.length) play.complain(`The ${family} run has no equivalent of ${new Intl.ListFormat("en-GB").format(omitted)}.`);
+  };
+
+  /**
    * besideProtocol returns the menu's entry that shows a run beside another protocol with the same settings
    * and faults. The run is made again if it has terms=own.
    * @param {{recording: {link: string}}} run
@@ -26,8 +34,7 @@
     const open = async () => {
       const counterpart = await play.call("counterpart", { link, protocol: other.name });
       await show([again ? await play.load(link) : run, await play.load(counterpart.link)]);
-      const omitted = new Intl.ListFormat("en-GB").format(counterpart.omitted);
-      if (omitted) play.complain(`The ${other.family} run has no equivalent of ${omitted}.`);
+      play.reportOmitted(other.family, counterpart.omitted);
     };
     return [again ? `${other.family} (rerun both${hasTerms ? " with a matched configuration" : ""})` : other.family, () => play.busy(open)];
   }

@@ -32,7 +32,7 @@
     [["a"], "All tools", () => play.toggleTools()],
     [["l"], "Lecture mode", () => play.lecture()],
     [["d"], "Toggle dark mode", () => play.switchTheme()],
-    [["?"], "Show keyboard shortcuts", () => play.find("#keys").showModal()],
+    [["?"], "Show keyboard shortcuts", () => play.showKeys()],
   ];
   const does = new Map(table.flatMap(([keys, , action]) => keys.map((k) => [k === "Space" ? " " : k, action])));
 
@@ -48,11 +48,13 @@
     action(e);
   });
 
-  play.listKeys = () => {
-    const shown = table.map(([keys, text]) => {
+  // showKeys opens the list of the current mode's shortcuts.
+  play.showKeys = () => {
+    const shown = (play.find("#step").hidden ? table : play.step.keys).map(([keys, text]) => {
       const some = keys[0] === "e" ? keys : keys[0] === "1" ? ["1", "… 9"] : [keys[0]];
       return play.make("div", {}, play.make("dt", {}, ...some.map((k) => play.make("kbd", {}, k))), play.make("dd", {}, text));
     });
-    play.find("#keys dl").append(...shown);
+    play.find("#keys dl").replaceChildren(...shown);
+    play.find("#keys").showModal();
   };
 })();

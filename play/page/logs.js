@@ -81,7 +81,9 @@
     const both = entry.term && entry.text && height > size + small + 4 && play.textWidth(entry.text, small * 0.9) <= max;
     const halves = entry.text.split("->"); // a change, such as a joint configuration
     if (!both && halves.length === 2 && height > small * 2) {
-      halves.forEach((half, i) => pen.text(middle, y + height / 2 + small * (i * 1.15 - 0.25), half, { fill, size: small, align: "middle", max }));
+      const fitting = Math.min(small, (height - 4) / 2.2), style = { fill, size: fitting, align: "middle", max };
+      if (play.textWidth(entry.text, fitting) <= max) pen.text(middle, y + height / 2 + small * 0.36, entry.text, { ...style, size: small });
+      else halves.forEach((half, i) => pen.text(middle, y + height / 2 + fitting * (i * 1.15 - 0.25), half, style));
       return;
     }
     const line = `${entry.term}: ${entry.text}`;

@@ -67,7 +67,7 @@
     play.select({ kind: "none" });
     if (place < 0) return;
     await play.act({ kind: "drop", server: from, peer: to, nth: place && place + 1 }, null);
-    if (wasPlaying) play.start();
+    if (wasPlaying) play.playOn();
   };
 
   // The selection ends when the message arrives.

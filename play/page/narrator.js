@@ -2,6 +2,8 @@
 // The sentence of a run, and its steps. A step is one call of a handler with the messages that it sends.
 // The buttons go from step to step, and pass those in which nothing happens but a heartbeat's arrival. Of several
 // heartbeats in a row they show one.
+
+/** @typedef {{name: string, at: number, event: number, headline: string, details?: string}} RunViolation */
 (() => {
   const state = play.state;
   /** @type {Record<string, string>} */
@@ -42,6 +44,22 @@
     if (part === "power") return play.describeInterruptions(scene, before);
     if (scene.cut.size) return scene.cut.size > before.cut.length ? play.describeWall(scene) : "";
     return (before.cut.length || e.repairs) && !scene.unreliable ? "All links are restored." : "";
+  }
+
+  /**
+   * Summarises the servers that have resumed at the time of an event, or returns "". A server handles all its
+   * delayed events at that time, so the last step alone would omit what matters most.
+   * @type {(run: any, number: number) => string}
+   */
+  function describeResumption(run, number) {
+    const { t } = run.event(number), { paused } = run.conditionAt(t - 1);
+    if (!paused.length || run.event(number + 1)?.t === t) return "";
+    const { servers } = play.sceneOf(run, number, t);
+    const resumed = paused.filter((/** @type {number} */ m) => servers[m].up && !servers[m].paused);
+    return resumed.map((/** @type {number} */ m) => {
+      const wasLeader = run.recording.roles[m].findLast((/** @type {any} */ turn) => turn.at < t)?.role === play.role.leader;
+      return `${servers[m].name} has resumed${wasLeader && servers[m].kind !== play.role.leader ? " and stepped down" : ""}.`;
+    }).join(" ");
   }
 
   /** Describes the step with an event. @type {(run: any, number: number) => {text: string, routine: boolean, effects?: string, periodic: boolean}} */
@@ -106,6 +124,8 @@
     for (let n = event; run.event(n)?.t > since; n--) {
       const e = run.event(n), client = e.m >= servers, leader = scene.servers[e.m]?.kind === play.role.leader;
       if (follows(run, n + 1) && n < event) continue;
+      const resumption = e.k !== "fault" && describeResumption(run, n);
+      if (resumption) return resumption;
       if (e.k === "fault" || e.k === "crashed" || (e.k === "started" && e.t) || client || (e.k === "sent" && e.p >= servers) || (e.k === "dropped" && e.r === "filtered")
         || (leader && play.marks(run, "election").some((/** @type {any} */ m) => m.at === e.t))) {
         const step = stepAt(run, n);
@@ -120,23 +140,36 @@
    * @type {(run: any, mark: any, time: number) => string}
    */
   function describeMark(run, mark, time) {
+    if (mark.kind === "violation") return ""; // playback has already paused there
     if (!["fault", "crash", "restart"].includes(mark.kind)) return mark.text;
     const e = run.event(mark.event);
     if (!e) return "";
     if (mark.kind !== "fault") return stepAt(run, mark.event).text;
-    const hasEnded = run.recording.faults.some((/** @type {any} */ f) => f.start === mark.at && f.start < f.end && f.end <= time);
+    const hasEnded = run.recording.faults.some((/** @type {any} */ f) => f.start === mark.at && f.start < f.end && run.endOf(f) <= time);
     return hasEnded ? "" : labelOf(e);
   }
+
+  /**
+   * Returns the caption for a violation at or before an event.
+   * @type {(run: any, violation: RunViolation, event: number) => string}
+   */
+  play.describeViolation = (run, violation, event) => {
+    const hasStopped = run.recording.stopped && event === run.recording.events;
+    return hasStopped ? `${violation.headline} The run has stopped.` : violation.headline;
+  };
 
   /**
    * Returns the caption of a run after an event, and whether it reports a violation.
    * @type {(run: any, event: number, time: number, playing: boolean) => {text: string, bad?: boolean}}
    */
   play.captionOf = (run, event, time, playing) => {
-    const marks = playing ? play.marks(run, "") : run.recording.marks;
+    /** @type {RunViolation | undefined} */
+    const violation = run.violationsAt(event).at(-1);
+    const isAtEnd = event === run.recording.events;
+    if (violation && (violation.event === event || isAtEnd)) return { text: play.describeViolation(run, violation, event), bad: true };
+    const marks = play.marks(run, "");
     const mark = marks[play.countUntil(marks, event, (/** @type {any} */ m) => m.event) - 1];
     const situation = () => play.describeSituation(play.sceneOf(run, event, time));
-    if (mark?.kind === "violation" && (mark.event === event || playing)) return { text: run.recording.why || mark.text, bad: true };
     if (playing) {
       const latest = (play.isQuiet(run) && news(run, event, time)) || (mark && describeMark(run, mark, time));
       return { text: latest || situation() || "The run has begun." };
@@ -144,7 +177,9 @@
     if (!run.event(event) || !run.event(event).t) return { text: situation() || "The run begins." };
     const step = stepAt(run, event), unseen = step.routine && !play.shows("heartbeats");
     const isPast = unseen || time - run.time(event) > 1e6;
-    return { text: (isPast && situation()) || step.text };
+    const text = (isPast && situation()) || step.text;
+    const resumption = time === run.time(event) && run.event(event).k !== "fault" && describeResumption(run, event);
+    return { text: resumption ? `${resumption} ${text}` : text };
   };
 
   /** Returns the index of the run that the caption describes. */
@@ -157,13 +192,13 @@
   }
 
   /** Returns the caption for a still image. The status line may show a message such as "Copied the link" instead. */
-  play.describeCursor = () => captionAtCursor(false).text;
+  play.describeCursor = () => captionAtCursor(false);
 
   let told = "", changedAt = -Infinity, toldOf = "";
   play.draws(() => {
     if (play.service.shown()) { told = ""; return; } // it has its own sentences
     const i = described(), run = state.runs[i], event = state.events[i], live = state.playing && play.isQuiet(run);
-    const key = `${play.introduced.shows} ${state.runs.length} ${i} ${event} ${run.recording.link} ${state.playing} ${state.playing ? live && Math.round(state.time / 2e6) : state.time}`;
+    const key = `${play.introduced.shows} ${state.runs.length} ${i} ${event} ${run.recording.link} ${run.recording.violations.length} ${state.playing} ${state.playing ? live && Math.round(state.time / 2e6) : state.time}`;
     if (key === told || play.gliding() !== undefined || (state.playing && toldOf === run.recording.link && performance.now() - changedAt < 1200)) return;
     const line = play.find("#said"), old = line.textContent;
     told = key;

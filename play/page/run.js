@@ -200,9 +200,24 @@
         const same = ([a, b]) => f.links.some(([c, d]) => a === c && b === d);
         if (f.repairs === "links") active = active.map((a) => ({ ...a, links: a.links.filter((link) => !same(link)) }));
         else if (f.repairs) active = active.map((a) => (a.affects === f.repairs ? { ...a, servers: a.servers.filter((m) => !f.servers.includes(m)) } : a));
-        else if (t < Math.max(f.end, f.start + 1)) active.push(f);
+        else if (t < Math.max(this.endOf(f), f.start + 1)) active.push(f);
       }
       return active;
+    }
+
+    // endOf returns when a fault ends, which is earlier than planned if recoveries repair all that it affects.
+    endOf(fault) {
+      const count = this.recording.servers.length;
+      let { servers, links } = fault;
+      for (const f of this.recording.faults) {
+        if (!f.repairs || f.repairs !== fault.affects || f.start < fault.start || f.start >= fault.end) continue;
+        servers = servers.filter((m) => !f.servers.includes(m));
+        links = links.filter(([a, b]) => !f.links.some(([c, d]) => a === c && b === d));
+        const repairsAllLinks = f.links.length === count * (count - 1) || (fault.links.length > 0 && !links.length);
+        const repairsAllServers = fault.servers.length > 0 && !servers.length;
+        if (f.repairs === "links" ? repairsAllLinks : repairsAllServers) return f.start;
+      }
+      return fault.end;
     }
 
     // operations lists the operations of the clients that were called before a time near an event: all that
@@ -218,11 +233,8 @@
       return (verbs[e.k] || (() => `${this.name(e.m)}: ${e.k} ${e.x || ""}`))(e, this.name);
     }
 
-    // holds reports whether an invariant holds after an event.
-    holds(name, event) {
-      const broken = this.recording.broken;
-      return !broken || broken.name !== name || event < broken.event;
-    }
+    // violationsAt lists the violations up to an event, in chronological order.
+    violationsAt(event) { return this.recording.violations.filter((v) => v.event <= event); }
   }
 
   play.Run = Run;

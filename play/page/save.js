@@ -4,9 +4,11 @@
   const state = play.state;
   const isStepping = () => Boolean(document.querySelector("#step:not([hidden])"));
 
+  const confirm = (text) => (isStepping() ? play.step.say(text) : play.say(text));
+
   function download(name, blob) {
     play.download(name, blob);
-    play.say(`Saved ${name}`);
+    confirm(`Saved ${name}`);
   }
 
   // picture returns all pictures of the runs as one SVG, with the title and caption of lecture mode.
@@ -14,9 +16,13 @@
     if (isStepping()) return play.step.picture();
     if (play.service.shown()) return play.service.picture();
     const pen = new play.SvgPen(), runs = state.runs.length, width = 1600, column = width / runs, caption = play.captions();
-    const tall = 500, low = runs > 1 ? 260 : 320, top = 70, height = top + (runs > 1 ? 2 * tall * 0.8 : tall) + low + 60;
+    const { text, bad } = caption.text ? { text: caption.text } : play.describeCursor();
+    const heading = play.textBlock(caption.title, width - 48, { fill: play.colour("ink"), size: 30, bold: true });
+    const footer = play.textBlock(text, width - 48, { fill: play.colour(bad ? "bad" : "muted"), size: 20 });
+    const tall = 500, low = runs > 1 ? 260 : 320, top = heading.height + 31;
+    const bottom = top + (runs > 1 ? 2 * tall * 0.8 : tall) + low + 10, height = bottom + footer.height + 24;
     pen.box(0, 0, width, height, { fill: play.colour("paper") });
-    pen.text(24, 46, caption.title, { fill: play.colour("ink"), size: 30, bold: true });
+    heading.draw(pen, 24, 16);
     state.runs.forEach((run, i) => {
       const event = state.events[i], x = i * column + 16;
       if (runs > 1) pen.text(x + 8, top + 16, run.recording.family, { fill: play.colour("ink"), size: 22, bold: true });
@@ -27,9 +33,9 @@
         pen.move(x, top, () => play.drawCluster(pen, column - 32, tall * 0.8, run, event, state.time));
         pen.move(x, top + tall * 0.8, () => play.drawLogsOf(pen, column - 32, tall * 0.8, run, event));
       }
-      pen.move(x, height - low - 50, () => play.drawSpaceTime(pen, column - 32, low, run, event, state.time, state.span));
+      pen.move(x, bottom - low, () => play.drawSpaceTime(pen, column - 32, low, run, event, state.time, state.span));
     });
-    pen.text(24, height - 16, caption.text || play.describeCursor(), { fill: play.colour("muted"), size: 20, max: width - 48 });
+    footer.draw(pen, 24, bottom + 14);
     return { text: pen.finish(width, height), width, height };
   };
 
@@ -42,8 +48,8 @@
       if (!isStepping()) play.keepAddress();
       try {
         await navigator.clipboard.writeText(location.href);
-        play.say("Copied the link");
-      } catch { play.say(location.href); }
+        confirm("Copied the link");
+      } catch { confirm(location.href); }
     },
     schedule: () => file("schedule"),
     replay: () => file("replay"),

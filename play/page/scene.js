@@ -112,7 +112,8 @@
         const took = f.end === undefined ? usual : f.end - f.sent, takes = Math.max(f.lost ? Math.max(took, usual) : took, 1);
         const lostAt = f.lost ? took / takes || 0.5 : undefined;
         const label = play.shows("key") ? f.event.l : !f.event.h && play.plainWords(f.event);
-        found.set(f, { id: f.event.id, from: f.from, to: f.to, name: f.name, refusal: f.refusal, text: f.event.x, label, part: (time - f.sent) / takes, lostAt, gone, routine: f.event.h });
+        const text = f.event.l ? `${f.name} ${f.event.l}` : f.event.x; // only the label spells out a command
+        found.set(f, { id: f.event.id, from: f.from, to: f.to, name: f.name, refusal: f.refusal, text, label, part: (time - f.sent) / takes, lostAt, gone, routine: f.event.h });
       }
     }
     return [...found.values()];

@@ -22,7 +22,7 @@
     await play.act({ target, do: [action.verb, ...words] });
     if (state.runs[0] === before) return; // the page says what is wrong
     choose({});
-    play.start();
+    play.playOn();
   }
 
   /** Returns the form for an action that one or more machines offer. @param {ServiceAction[]} same */

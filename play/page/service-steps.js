@@ -99,8 +99,8 @@
     } finally { if (trip === mine) trip = undefined; }
   }
 
-  /** Goes to a step at once. @param {number} goal */
-  function go(goal) { return play.busy(() => travel({ goal, message: "", plays: state.playing }, () => 0)); }
+  /** Goes to a step at once. @type {(goal: number, options?: {keepsProblem: boolean}) => Promise<void>} */
+  function go(goal, options) { return play.busy(() => travel({ goal, message: "", plays: state.playing }, () => 0), options); }
 
   /** @param {number} direction */
   function stepBy(direction) {
@@ -121,7 +121,7 @@
     if (!service.shown() || state.speed) return false;
     const next = !trip && neighbour(current(), 1), read = arrived.number === current() ? performance.now() - arrived.at : 0;
     if (next) travel({ ...next, plays: true }, (gap) => Math.max(shortest - read, Math.min(gap, longest))).catch((e) => { play.pause(); play.complain(e.message); });
-    else if (!trip && !state.runs[0].rest) play.pause();
+    else if (!trip && !state.runs[0].rest) play.finishPlaying();
     return true;
   }
 
@@ -139,7 +139,8 @@
     const message = focus || (ladder && messages.slice(Math.max(now - first - shownPast, 0), now - first + 1).findLast(Boolean));
     const past = message ? stepsOf(message).filter((n) => n <= now).slice(-shownPast) : [];
     const missing = past.filter((n) => !run.has(eventOf(n)));
-    if (missing.length) play.busy(() => Promise.all(missing.map((n) => run.load(eventOf(n)))).then(() => { cached = undefined; play.redraw(); }));
+    const loadMissing = () => Promise.all(missing.map((n) => run.load(eventOf(n)))).then(() => { cached = undefined; play.redraw(); });
+    if (missing.length) play.busy(loadMissing, { keepsProblem: true });
     /** @type {Record<string, any[]>} */
     const parts = { box: [], item: [], link: [], mark: [], status: [], action: [] };
     for (const p of picture.parts) if (p.from <= now && (!p.to || p.to > now)) parts[p.name].push({ ...p.part, fresh: p.from === number });

@@ -74,6 +74,12 @@
     if (f && placed.height * zoom > height + 1) view.scrollTop = Math.min(Math.max(view.scrollTop, (f.y + f.h + 8) * zoom - height), (f.y - 8) * zoom);
   }
 
+  /** @param {ServiceScene} scene */
+  function captionOf(scene) {
+    const [run] = state.runs, violation = run.violationsAt(state.events[0]).at(-1);
+    return violation ? { text: play.describeViolation(run, violation, state.events[0]), bad: true } : { text: scene.step.text, bad: false };
+  }
+
   const travels = 700; // milliseconds
   let moving = { number: -1, since: 0 };
   /** @type {any} */
@@ -83,7 +89,7 @@
     document.documentElement.classList.toggle("service", shown);
     find("#service-back").hidden = shown || state.runs.length > 1 || !run.recording.picture;
     if (seen !== run && seen?.recording.link.split("?")[0] !== run.recording.link.split("?")[0]) service.followed = "";
-    if (seen !== run && shown && state.time === 0 && run.recording.picture.opening) service.go(run.recording.picture.opening);
+    if (seen !== run && shown && state.time === 0 && run.recording.picture.opening) service.go(run.recording.picture.opening, { keepsProblem: true });
     seen = run;
     const scene = shown && service.scene();
     if (!scene || !play.sizeOf(view).width) return;
@@ -101,20 +107,23 @@
     showFollowing(scene);
     service.showActions(scene);
     play.setText(find("#service h2"), `${run.recording.family}: ${play.titleOf(run)}`);
-    const { broken, why, failure } = run.recording;
-    if (broken && state.events[0] >= broken.event) play.say(why || failure, true); else play.say(scene.step.text);
+    const { text, bad } = captionOf(scene);
+    play.say(text, bad);
   }
   play.draws(draw);
   play.onResize(() => { if (state.runs.length) draw(); });
 
   /** Returns the picture as SVG, with its title and its sentence. */
   service.picture = () => {
-    const scene = service.scene(), { title, text } = play.captions(), sentence = text || scene.step.text, width = 1000, pen = new play.SvgPen();
-    const layout = play.layOutService(scene, width), height = layout.height + 110, ink = play.colour("ink");
+    const scene = service.scene(), { title, text } = play.captions(), width = 1000, pen = new play.SvgPen();
+    const sentence = text ? { text, bad: false } : captionOf(scene), layout = play.layOutService(scene, width);
+    const heading = play.textBlock(title, width - 48, { fill: play.colour("ink"), size: 20, bold: true });
+    const footer = play.textBlock(sentence.text, width - 48, { fill: play.colour(sentence.bad ? "bad" : "ink"), size: 17, align: "middle" });
+    const top = heading.height + 28, bottom = top + layout.height, height = bottom + footer.height + 33;
     pen.box(0, 0, width, height, { fill: play.colour("paper") });
-    pen.text(24, 34, title, { fill: ink, size: 20, bold: true, max: width - 48 });
-    pen.move(0, 54, () => play.drawService(pen, scene, layout, layout.height, state.time));
-    pen.text(width / 2, height - 22, sentence, { fill: ink, size: 17, align: "middle", max: width - 48 });
+    heading.draw(pen, 24, 14);
+    pen.move(0, top, () => play.drawService(pen, scene, layout, layout.height, state.time));
+    footer.draw(pen, 24, bottom + 17);
     return { text: pen.finish(width, height), width, height };
   };
 

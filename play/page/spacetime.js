@@ -50,8 +50,9 @@
       let free = left, shaded = left;
       for (const f of run.recording.faults) {
         if (play.embedded && f.kind === "request") continue; // its arrow says the same
-        if (f.start > end || Math.max(f.end, f.start) < start) continue;
-        const from = Math.max(x(f.start), left), to = Math.min(x(Math.max(f.end, f.start)), width);
+        const ends = Math.max(run.endOf(f), f.start);
+        if (f.start > end || ends < start) continue;
+        const from = Math.max(x(f.start), left), to = Math.min(x(ends), width);
         if (to > shaded || f.end <= f.start) pen.box(Math.max(from, shaded), top, Math.max(to - Math.max(from, shaded), 2), bottom - top, { fill: play.colour("bad"), alpha: 0.07 });
         shaded = Math.max(shaded, to);
         const at = Math.max(from, free), room = play.textWidth(f.label, size);

@@ -18,8 +18,10 @@
     const scenario = play.scenarioOf(run.scenario);
     if (scenario) for (const option of play.find("#protocol").options) option.hidden = option.disabled = !scenario.protocols.includes(option.value);
     document.title = `${play.titleOf(state.runs[0])} – Quorumlab`;
-    play.showTools(state.runs.length > 1 || !run.live || Boolean(run.broken) || Boolean(play.path.of(state.runs[0])) || !play.isQuiet(state.runs[0]));
+    play.showTools(state.runs.length > 1 || !run.live || run.violations.length > 0 || Boolean(play.path.of(state.runs[0])) || !play.isQuiet(state.runs[0]));
     play.setText(play.find("#about"), aboutOf(run));
+    const settings = changesOf(run).filter((setting) => !isFaults(setting));
+    play.setText(play.find("#settings"), settings.length ? `Settings: ${settings.join(", ")}` : "");
     document.body.classList.toggle("pair", state.runs.length > 1);
     if (pictures.length !== state.runs.length) {
       pictures.length = 0;
@@ -84,6 +86,17 @@
   play.draws(draw);
   play.onResize(() => { if (state.runs.length) { draw(); play.redraw(); } });
 
+  /**
+   * Returns the link of a chosen run, and the settings that its protocol has no equivalent of. Another seed or
+   * protocol keeps the settings, so that the user can go through the runs of a study's point.
+   * @type {(scenario: string, protocol: string, seed: string) => Promise<{link: string, omitted: string[]}>}
+   */
+  async function linkWithSettings(scenario, protocol, seed) {
+    const shown = state.runs[0]?.recording, settings = shown?.scenario === scenario ? settingsOf(shown) : "";
+    if (!settings || shown.protocol === protocol) return { link: play.newLink(scenario, protocol, seed, settings), omitted: [] };
+    return play.call("counterpart", { link: play.newLink(scenario, shown.protocol, seed, settings), protocol });
+  }
+
   const maxSeed = 2n ** 64n - 1n;
   let choices = 0; // if multiple runs are loading, only the latest is shown
   const choose = () => play.busy(async () => {
@@ -92,13 +105,12 @@
     const protocol = protocols.includes(play.find("#protocol").value) ? play.find("#protocol").value : protocols[0];
     const seed = play.find("#seed").value.trim() || "1";
     if (!/^\d+$/.test(seed) || BigInt(seed) > maxSeed) throw new Error(`The seed must be a whole number from 0 to ${maxSeed}.`);
-    // Another seed keeps the settings, so that the user can go through the runs of a study's point.
-    const scenario = play.find("#scenario").value, shown = state.runs[0]?.recording;
-    const settings = shown?.scenario === scenario && shown.protocol === protocol ? settingsOf(shown) : "";
-    const run = await play.load(play.newLink(scenario, protocol, seed, settings)), begins = () => run.recording.marks.some((m) => m.kind === election);
+    const { link, omitted } = await linkWithSettings(play.find("#scenario").value, protocol, seed);
+    const run = await play.load(link), begins = () => run.recording.marks.some((m) => m.kind === election);
     const quiet = play.isQuiet(run);
     if (!quiet && !begins()) await run.rest;
     if (mine !== choices) return undefined;
+    play.reportOmitted(run.recording.family, omitted);
     if (quiet) return play.replace([run], "").then(play.start);
     return play.replace([run], begins() ? election : "");
   });
@@ -125,7 +137,6 @@
     play.addSaves();
     play.addLecture();
     play.addCompare();
-    play.listKeys();
     const on = (id, does) => play.find(id).addEventListener("click", does);
     on("#undo", play.undo);
     on("#redo", play.redo);
@@ -134,7 +145,7 @@
     on("#lecture", play.lecture);
     on("#theme", play.switchTheme);
     on("#more", play.toggleTools);
-    on("#help", () => play.find("#keys").showModal());
+    on("#help", play.showKeys);
     on("#mode-step", () => { location.hash = "step/"; });
     const menus = (e) => { for (const menu of document.querySelectorAll(".tools details[open], .actions details[open]")) if (e.key === "Escape" || !menu.contains(e.target)) menu.open = false; };
     document.addEventListener("click", menus);

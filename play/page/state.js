@@ -29,10 +29,11 @@
     });
   };
 
-  // busy does some work that takes a while, and shows its error to the user.
+  // busy does some work that takes a while, and shows its error to the user. It removes the previous message,
+  // unless the page has started the work by itself and sets keepsProblem.
   let works = 0;
-  play.busy = async (work) => {
-    if (works++ === 0) play.complain("");
+  play.busy = async (work, { keepsProblem = false } = {}) => {
+    if (works++ === 0 && !keepsProblem) play.complain("");
     document.body.setAttribute("aria-busy", "true");
     try { return await work(); } catch (e) { play.complain(e.message); } finally {
       if (--works === 0) document.body.removeAttribute("aria-busy");
@@ -54,6 +55,7 @@
     if (mine !== move) return;
     const other = state.runs !== runs;
     Object.assign(state, found, { runs });
+    playedFrom = state.events;
     if (other) play.built();
     play.redraw();
     play.moved();
@@ -167,12 +169,36 @@
     return 200 / Math.min(Math.max(near / 6e6, 1), 4);
   }
 
+  // Playback pauses at each violation. The clients' history is checked only when a run is complete, so the
+  // cursor may already have passed the violation by then.
+  let playedFrom = []; // the event of each run at which playback began, or to which the user last moved
+
+  /**
+   * Pauses at the first violation that playback has reached, and reports whether there is one.
+   * @param {number[]} events the event that each run has reached
+   */
+  function pauseAtViolation(events) {
+    const reached = state.runs.flatMap((run, i) => run.violationsAt(events[i]).filter((v) => v.event > playedFrom[i]).map((v) => ({ ...v, run: i })));
+    if (!reached.length) return false;
+    const first = reached.reduce((a, b) => (b.at < a.at ? b : a));
+    play.pause();
+    play.goTo(first.event, first.run).then(() => {
+      if (!play.embedded) requestAnimationFrame(() => play.find("#said").scrollIntoView({ block: "nearest" })); // on a phone
+    });
+    return true;
+  }
+
+  // finishPlaying pauses after a service's last step, or at a violation that follows it.
+  play.finishPlaying = () => {
+    if (!pauseAtViolation(state.runs.map((run) => run.last))) play.pause();
+  };
+
   // Playing. The cursor waits for details that are not there yet.
   let before = 0, frame = 0;
   function tick(now) {
     if (!state.playing) return;
     frame = requestAnimationFrame(tick);
-    if (play.service.tick()) return;
+    if (pauseAtViolation(state.events) || play.service.tick()) return;
     const passed = Math.max(now - before, 0);
     if (still.matches && passed < 500) return; // two pictures a second instead of a film
     before = now;
@@ -187,6 +213,7 @@
       if (events[i] === run.last && run.rest) return;
       if (events[i] + run.chunk / 4 < run.last) run.load(events[i] + run.chunk / 4);
     }
+    if (pauseAtViolation(events)) return;
     state.time = time;
     state.events = events;
     if (time >= end) play.pause(); else play.redraw();
@@ -197,10 +224,16 @@
     state.playing = true;
     const [start, end] = play.range();
     if (state.time >= end) { state.time = start; state.events = state.runs.map((r) => r.first); }
+    playedFrom = state.events;
     before = performance.now();
     cancelAnimationFrame(frame);
     frame = requestAnimationFrame(tick);
     play.redraw();
+  };
+  // playOn shows the effect of an action, unless the cursor is already at a violation or at the end.
+  play.playOn = () => {
+    const isAtViolation = state.runs.some((run, i) => run.violationsAt(state.events[i]).at(-1)?.event === state.events[i]);
+    if (!isAtViolation && state.time < play.range()[1]) play.start();
   };
   play.pause = () => {
     if (!state.playing) return;

@@ -226,6 +226,12 @@ var sentences = []claim{
 		wasRunning := func(name string) bool { return !f.step.before.servers[name].paused }
 		return f.all(1, serverState.runs) && !slices.ContainsFunc(f.names(1), wasRunning)
 	}),
+	sentence(`<machines> has resumed( and stepped down)?\.`, func(f *facts) bool {
+		name := f.names(1)[0]
+		before, after := f.step.beforeInstant.servers[name], f.step.after.servers[name]
+		steppedDown := before.leads() && !after.leads()
+		return before.paused && after.runs() && steppedDown == (f.words[2] != "")
+	}),
 	sentence(`(?:The disks of )?<machines>(?:'s disk is| are) wiped\.`, func(f *facts) bool {
 		return f.all(1, func(s serverState) bool { return s.wiped && !s.up })
 	}),

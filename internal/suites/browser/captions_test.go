@@ -281,8 +281,9 @@ func checkRunCaptions(t *testing.T, ctx context.Context, link string, reported p
 	}](t, ctx, runCaptions,
 		map[string]any{"link": link, "events": w.probes[len(w.probes)-1].Event, "probes": w.probes})
 	slots := result.Protocol.Family == lab.Paxos.Family
+	violations := result.Checks().Violations
 	isViolation := func(caption string, at time.Duration) bool {
-		return caption == "violation" && result.Violation != "" && at >= result.FailedAt()
+		return caption == "violation" && len(violations) > 0 && at >= violations[0].At
 	}
 	for i, caption := range captions.Events {
 		s := w.steps[i]

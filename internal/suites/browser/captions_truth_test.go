@@ -68,6 +68,7 @@ type step struct {
 	dropped       int      // number of messages that a drop command removed
 	results       string   // output of a trace command
 	before, after *clusterState
+	beforeInstant *clusterState // the state before the first step at the same time
 }
 
 // A probe is the state of a simulated run between two events.
@@ -196,6 +197,10 @@ func (w *witness) Observe(e *sim.Event) {
 	now := w.state()
 	w.finishStep(now)
 	s := &step{at: e.At, kind: e.Kind.String(), machine: sim.Name(e.Machine), peer: sim.Name(e.Peer), before: now}
+	s.beforeInstant = now
+	if len(w.steps) > 0 && e.At == previous.At {
+		s.beforeInstant = w.steps[len(w.steps)-1].beforeInstant
+	}
 	w.unfinished = s
 	w.addEvent(s, e)
 	name := s.machine

@@ -40,7 +40,7 @@ func TestSiteWithoutAServer(t *testing.T) {
 		if link == "" {
 			do(t, ctx, evaluate(`play.call("save", {link: "steady/raft/1?v=6", as: "replay"}).then((file) => { window.saved = file.name; })`),
 				poll(`window.saved === "steady-raft-1-replay.json"`))
-			do(t, ctx, evaluate(`play.call("run", {link: "stale-lease/raft/1?v=6"}).then((run) => { window.why = run.why; })`),
+			do(t, ctx, evaluate(`play.call("run", {link: "stale-lease/raft/1?v=6"}).then((run) => { window.why = run.broken.headline; })`),
 				poll(`window.why`))
 		}
 	}

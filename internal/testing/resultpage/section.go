@@ -65,6 +65,9 @@ type Files struct {
 	NoPlots bool     `json:"noPlots,omitempty"` // whether statistical plots are meaningless, as for a script
 	Steps   string   `json:"steps,omitempty"`   // a script's steps
 	Advice  string   `json:"advice,omitempty"`  // explains why figures are missing
+	// OmitsAutomaticFaults reports whether the test repeated the run with faults in its consumer handlers,
+	// which the summary counts but the figures do not show.
+	OmitsAutomaticFaults bool `json:"omitsAutomaticFaults,omitempty"`
 }
 
 // Rank determines which run of a protocol the page shows: the first run with the highest rank.

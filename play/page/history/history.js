@@ -2,7 +2,8 @@
 // The operations that prove a violation: a row for each client, and time from left to right, in order
 // but not to scale. The data is in the page, see report/history.go. Texts are the user's.
 (() => {
-  const { title, why, text, rows } = JSON.parse(play.find("#data").textContent);
+  const { title, why, text, rows: lanes } = JSON.parse(play.find("#data").textContent);
+  const rows = lanes.flatMap(withoutOverlaps);
   const size = 15, high = 50, step = 72, left = Math.max(...rows.map((r) => r.name.length), 3) * size * 0.62 + 16;
   const all = rows.flatMap((row, r) => row.items.map((item) => ({ ...item, row: r }))).sort((a, b) => a.from - b.from);
   const columns = Math.max(...all.map((i) => i.to || i.from + 1)) + 1;
@@ -24,11 +25,28 @@
     return index === 0 ? label : `${label}#${index + 1}`;
   }
 
+  /** A fault or a leader is described in our words, which are rarely long. @param {{text: string, mark: string}} item */
+  const labelOf = (item) => (item.mark === "fault" && item.text.length <= 80 ? item.text : short(item.text));
+
+  /**
+   * Splits a row of faults or leaders into multiple rows if its periods overlap.
+   * @param {{name: string, items: {mark: string, from: number, to: number}[]}} lane
+   */
+  function withoutOverlaps({ name, items }) {
+    const split = [];
+    for (const item of items) {
+      const overlaps = (other) => item.mark === "fault" && item.from < other.to && other.from < item.to;
+      const row = split.find((one) => !one.items.some(overlaps));
+      if (row) row.items.push(item); else split.push({ name, items: [item] });
+    }
+    return split;
+  }
+
   // spread returns the x of each moment. Moments are far enough apart for the texts between them.
   function spread() {
     const gaps = Array(columns).fill(24);
     for (const i of all) {
-      const to = i.to || columns - 1, need = Math.max(short(i.text).length * 0.57, (short(i.answer).length + 2) * 0.62) * size + 18;
+      const to = i.to || columns - 1, need = Math.max(labelOf(i).length * 0.57, (short(i.answer).length + 2) * 0.62) * size + 18;
       const missing = need - gaps.slice(i.from, to).reduce((sum, gap) => sum + gap, 0);
       for (let g = i.from; g < to && missing > 0; g++) gaps[g] += missing / (to - i.from);
     }
@@ -60,7 +78,7 @@
     for (const i of all) {
       const [a, b, w, h] = place(i), sign = signs[i.mark], open = !i.to;
       pen.box(a, b, w, h, { fill: play.colour(i.mark === "fault" ? "paper" : "ground"), stroke: play.colour(sign.stroke), width: sign.width, dash: open ? [5, 4] : sign.dash, round: 5 });
-      pen.text(a + 8, b + (i.answer ? 20 : 30), short(i.text), { fill: ink, size });
+      pen.text(a + 8, b + (i.answer ? 20 : 30), labelOf(i), { fill: ink, size });
       if (i.answer) pen.text(a + 8, b + 40, `→ ${short(i.answer)}`, { fill: i.mark === "wrong" ? play.colour("bad") : ink, size, bold: i.mark === "wrong" });
       if (i.mark === "wrong") play.cross(pen, a + w - 11, b + 12, 5, { stroke: play.colour("bad"), width: 2.5 });
     }
