@@ -55,9 +55,10 @@
     const { t } = run.event(number), { paused } = run.conditionAt(t - 1);
     if (!paused.length || run.event(number + 1)?.t === t) return "";
     const { servers } = play.sceneOf(run, number, t);
-    const resumed = paused.filter((/** @type {number} */ m) => servers[m].up && !servers[m].paused);
+    const before = (/** @type {number} */ m) => run.recording.roles[m].findLast((/** @type {any} */ turn) => turn.at < t);
+    const resumed = paused.filter((/** @type {number} */ m) => before(m)?.up && servers[m].up && !servers[m].paused);
     return resumed.map((/** @type {number} */ m) => {
-      const wasLeader = run.recording.roles[m].findLast((/** @type {any} */ turn) => turn.at < t)?.role === play.role.leader;
+      const wasLeader = before(m).role === play.role.leader;
       return `${servers[m].name} has resumed${wasLeader && servers[m].kind !== play.role.leader ? " and stepped down" : ""}.`;
     }).join(" ");
   }

@@ -67,15 +67,16 @@
       if (type !== this.type) on.font = this.type = type; // setting it is slow
       on.textAlign = { start: "left", middle: "center", end: "right" }[s.align || "start"];
       on.globalAlpha = s.alpha === undefined ? 1 : s.alpha;
+      const widest = play.textWidth(String(text), s.size, s.bold) + 2; // hinting can widen small type, notably in WebKit
       if (s.halo) {
         on.strokeStyle = s.halo;
         on.lineWidth = 3;
         on.lineJoin = "round";
         on.setLineDash([]);
-        on.strokeText(text, x, y);
+        on.strokeText(text, x, y, widest);
       }
       on.fillStyle = s.fill;
-      on.fillText(text, x, y);
+      on.fillText(text, x, y, widest);
     }
     clip(x, y, width, height, draw) {
       this.on.save();

@@ -293,6 +293,9 @@ func (r *Run) addFaults(own int) {
 				shown.Links = append(shown.Links, [2]int{int(link[0]) - 1, int(link[1]) - 1})
 			}
 		}
+		if t.Repairs != "" && t.Repairs != sim.PartLinks { // a recovery affects no server, but the page needs its targets
+			named = r.serversIn(sim.TargetOf(f))
+		}
 		for _, id := range named {
 			if isServer(id) {
 				shown.Servers = append(shown.Servers, int(id)-1)
@@ -300,6 +303,16 @@ func (r *Run) addFaults(own int) {
 		}
 		r.Faults = append(r.Faults, shown)
 	}
+}
+
+// serversIn returns the servers that a fault target includes.
+func (r *Run) serversIn(t sim.Target) (servers []node.ID) {
+	for i := range r.Servers {
+		if includesServer(t, i) {
+			servers = append(servers, node.ID(i+1))
+		}
+	}
+	return servers
 }
 
 // repairedBy returns the directed server-to-server links that a recovery restores.

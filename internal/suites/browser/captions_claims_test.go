@@ -228,7 +228,7 @@ var sentences = []claim{
 	}),
 	sentence(`<machines> has resumed( and stepped down)?\.`, func(f *facts) bool {
 		name := f.names(1)[0]
-		before, after := f.step.beforeInstant.servers[name], f.step.after.servers[name]
+		before, after := f.step.probed.servers[name], f.step.after.servers[name]
 		steppedDown := before.leads() && !after.leads()
 		return before.paused && after.runs() && steppedDown == (f.words[2] != "")
 	}),

@@ -68,7 +68,7 @@ type step struct {
 	dropped       int      // number of messages that a drop command removed
 	results       string   // output of a trace command
 	before, after *clusterState
-	beforeInstant *clusterState // the state before the first step at the same time
+	probed        *clusterState // the state at the latest probe; a pause can end without an event
 }
 
 // A probe is the state of a simulated run between two events.
@@ -197,9 +197,9 @@ func (w *witness) Observe(e *sim.Event) {
 	now := w.state()
 	w.finishStep(now)
 	s := &step{at: e.At, kind: e.Kind.String(), machine: sim.Name(e.Machine), peer: sim.Name(e.Peer), before: now}
-	s.beforeInstant = now
-	if len(w.steps) > 0 && e.At == previous.At {
-		s.beforeInstant = w.steps[len(w.steps)-1].beforeInstant
+	s.probed = now
+	if len(w.probes) > 0 {
+		s.probed = w.probes[len(w.probes)-1].state
 	}
 	w.unfinished = s
 	w.addEvent(s, e)

@@ -56,7 +56,7 @@ func TestSignsDescribeTheRunUpToTheCursor(t *testing.T) {
 }
 
 func TestStepModeTicksNothingAfterAViolation(t *testing.T) {
-	ctx, _ := openSteps(t, "step/membership-2015/1000")
+	ctx, _ := openSteps(t, "membership-2015/-1")
 	until(t, ctx, `document.querySelector('.step-invariants [data-holds="false"]') && document.querySelector('.step-invariants [data-holds="unknown"]')`)
 	wantTexts(t, ctx, `.step-invariants [data-holds="true"]`)
 }
@@ -90,7 +90,7 @@ func TestStoppedRunAcceptsNoAction(t *testing.T) {
 func TestRecoveryEndsShadedFault(t *testing.T) {
 	const faults = "crash,start=352ms,target=S1;partition,start=544ms,side=S4;recovery,at=899ms,target=S1,of=power;recovery,at=1s,target=all,of=links"
 	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=6&faults="+faults)
-	for ms, want := range map[float64][2]bool{700: {true, true}, 950: {false, true}, 1500: {false, false}} {
+	for ms, want := range map[float64][2]bool{700: {true, true}, 990: {false, true}, 1500: {false, false}} {
 		seek(t, ctx, ms)
 		image := ask[string](t, ctx, `play.picture().text`)
 		if got := [2]bool{strings.Contains(image, ">S1 down"), strings.Contains(image, ">S4 isolated")}; got != want {
@@ -134,7 +134,7 @@ func TestMessageDescriptionNamesItsCommand(t *testing.T) {
 
 func TestCommentEndsWhenTheUserLeavesTheExample(t *testing.T) {
 	const hasComment = `!document.querySelector(".step-comment.general")`
-	ctx, _ := openSteps(t, "step/figure-8-overwritten/18")
+	ctx, _ := openSteps(t, "figure-8-overwritten/18")
 	until(t, ctx, `document.querySelector(".step-comment").textContent.includes("NOT committed")`)
 	do(t, ctx, evaluate(`play.showTools(true)`), enter(".step-command", "heartbeat server=1"))
 	until(t, ctx, `play.step.link().includes("heartbeat") && play.step.moment() === 19 && !`+hasComment)
