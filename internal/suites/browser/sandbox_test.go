@@ -182,7 +182,7 @@ func TestStepThroughStaleRead(t *testing.T) {
 		await(t, ctx, "true")
 		told += ask[string](t, ctx, said) + "\n"
 	}
-	for _, want := range []string{`C1 receives the value "1"`, "A network partition separates S1", "S2 becomes primary", `It should have returned "2"`} {
+	for _, want := range []string{`C1 receives the value "1"`, "A network partition separates S1", "S2 becomes primary", `but "2" would have been correct`} {
 		if !strings.Contains(told, want) {
 			t.Errorf("no step contains %q:\n%s", want, told)
 		}
