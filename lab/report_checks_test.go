@@ -86,9 +86,16 @@ func TestChecksOfDriver(t *testing.T) {
 		s := c.service.scenario()
 		s.Servers, s.Duration = 3, time.Second
 		s.Workload.Promises = []node.Invariant{{Name: "First"}, {Name: "Second"}}
-		checks := Run(s, Protocol{Name: "canned"}, 1).Checks()
+		r := Run(s, Protocol{Name: "canned"}, 1)
+		checks := r.Checks()
 		assert.Equal(t, c.held, heldAt(checks, 0), name)
 		assert.Equal(t, c.violated, violatedIn(checks), name)
+		if name == "violations" {
+			assert.Equal(t, []runrecord.Violation{
+				{Name: "First", At: two[0].At, Headline: "First: one.", IsReported: true},
+				{Name: "Second", At: r.Length, Headline: "Second: two."},
+			}, checks.Violations)
+		}
 	}
 }
 

@@ -282,3 +282,12 @@ func TestLongIndexOfOneFileHasNoHeading(t *testing.T) {
 		}
 	}
 }
+
+func TestCaptionMentionsOmittedAutomaticFaults(t *testing.T) {
+	for _, omits := range []bool{false, true} {
+		root := t.TempDir()
+		s := sample(t, filepath.Join(root, "files"), "TestConsumer", Passed)
+		s.Calls[0].Protocols[0].Files[0].OmitsAutomaticFaults = omits
+		assert.Equal(t, omits, find(add(t, root, s), `(automatic faults run separately)`) != nil)
+	}
+}

@@ -192,3 +192,8 @@ func TestSiteOmitsMarkedText(t *testing.T) {
 		assert.Contains(t, string(files["docs/page.html"]), "<p>One</p>\n<p>Two</p>\n<p>Three</p>")
 	}
 }
+
+func TestOnlyFlagsInCodeAreUnbroken(t *testing.T) {
+	const html = `<p>Use --seed: <code>run leader-crash --out out</code></p>`
+	assert.Equal(t, `<p>Use --seed: <code>run leader-crash <span class="flag">--out</span> out</code></p>`, withUnbrokenFlags(html))
+}
