@@ -20,7 +20,7 @@ func partsOf(c study.Curve) (parts []plots.Curve) {
 	slices.SortStableFunc(parts, func(a, b plots.Curve) int { return critical.Part(a.Name).Rank() - critical.Part(b.Name).Rank() })
 	for i := range parts {
 		part := critical.Part(parts[i].Name)
-		parts[i].Name, parts[i].Series = strings.TrimPrefix(part.Phrase(), "the "), part.Series()
+		parts[i].Name, parts[i].Series = study.PartLabel(parts[i].Name), part.Series()
 	}
 	return parts
 }

@@ -68,6 +68,7 @@ type step struct {
 	dropped       int      // number of messages that a drop command removed
 	results       string   // output of a trace command
 	before, after *clusterState
+	probed        *clusterState // the state at the latest probe; a pause can end without an event
 }
 
 // A probe is the state of a simulated run between two events.
@@ -196,6 +197,10 @@ func (w *witness) Observe(e *sim.Event) {
 	now := w.state()
 	w.finishStep(now)
 	s := &step{at: e.At, kind: e.Kind.String(), machine: sim.Name(e.Machine), peer: sim.Name(e.Peer), before: now}
+	s.probed = now
+	if len(w.probes) > 0 {
+		s.probed = w.probes[len(w.probes)-1].state
+	}
 	w.unfinished = s
 	w.addEvent(s, e)
 	name := s.machine
