@@ -28,12 +28,13 @@ func TestEndlessCallIsAbandoned(t *testing.T) {
 	var stop atomic.Bool
 	defer stop.Store(true)
 	err, abandoned := limits.Try(limits.Part{Call: 40 * time.Millisecond, Try: func() error {
+		grading.SetInput(func() string { return "with Term=3" })
 		grading.Calling()
 		for !stop.Load() {
 		}
 		return nil
 	}})
-	assert.EqualError(t, err, "stopped: a call to your code did not return")
+	assert.EqualError(t, err, "stopped: a call to your code did not return\nwith Term=3")
 	assert.True(t, abandoned)
 }
 

@@ -43,8 +43,10 @@ func leaders(do func(l Leader, log []uint64) error) error {
 				err = fmt.Errorf("%s,\n%w", describe(l, log), grading.Panicked(reason))
 			}
 		}()
+		grading.SetInput(func() string { return describe(l, log) })
 		return do(l, log)
 	}
+	defer grading.SetInput(nil)
 	var logs [][]uint64
 	for a := range uint64(3) {
 		logs = append(logs, []uint64{a + 1})

@@ -80,6 +80,11 @@ func NotNow(t *testing.T) { grading.NotNow(t) }
 // grader stops a part that neither returns nor calls Calling again within [CallLimit].
 func Calling() { grading.Calling() }
 
+// SetInput records a function that describes the input of the following calls to the student's code. If
+// one of them does not return, the grader calls describe on another goroutine, and reports the result. A nil
+// function clears the input.
+func SetInput(describe func() string) { grading.SetInput(describe) }
+
 // Guard runs call, which invokes the student's code in a goroutine other than the part's. If that
 // code calls runtime.Goexit, Guard terminates the process so that [Test] can report the line.
 func Guard(call func()) { grading.Guard(call) }

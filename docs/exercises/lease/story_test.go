@@ -92,7 +92,10 @@ func (s setting) tell(q queue, dead func() []string, story []step) (at int, told
 	var past []given
 	say := func(format string, arguments ...any) {
 		told = append(told, fmt.Sprintf("%5.1f s  ", now.Seconds())+fmt.Sprintf(format, arguments...))
+		steps := told
+		grading.SetInput(func() string { return "in the last of these steps:\n" + strings.Join(steps, "\n") })
 	}
+	defer grading.SetInput(nil)
 	defer func() {
 		if r := recover(); r != nil {
 			err = grading.Panicked(r)

@@ -72,11 +72,11 @@ func watched(run func()) error {
 	ending, err := watchdog.Run(run, 20*time.Millisecond, steer.Progress, func(_ uint64, idle time.Duration) error {
 		switch {
 		case idle > grading.CallLimit:
-			return fmt.Errorf("stopped: a call to your code did not return%s", stack.Stuck(watchdog.Stacks()))
+			return fmt.Errorf("stopped: a call to your code did not return%s", stack.Stuck(watchdog.Stacks))
 		case watchdog.HeapExceeds(maxMemory):
 			position := ""
 			if idle > longCall {
-				position = stack.Stuck(watchdog.Stacks())
+				position = stack.Stuck(watchdog.Stacks)
 			}
 			return fmt.Errorf("stopped: your code used more than %d GiB of memory%s", maxMemory>>30, position)
 		}

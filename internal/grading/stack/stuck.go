@@ -5,10 +5,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
-// maxStuckLines limits the positions that Stuck reports.
-const maxStuckLines = 4
+const (
+	maxStuckLines = 4  // limits the positions that Stuck reports
+	samples       = 40 // the number of stack traces that Stuck compares
+)
 
 var (
 	// frame matches a stack frame, and captures its function call and its location.
@@ -18,28 +21,47 @@ var (
 )
 
 // Stuck returns the position of a call to the student's code that has not returned, formatted as
-// " (in raft.go:40, called from raft.go:25)", or "" if there is no such call. The stacks argument
-// contains the traces of all goroutines, and must be taken after the grader has stopped making progress.
+// " (in raft.go:40, called from raft.go:25)", or "" if there is no such call. The stacks function returns
+// the traces of all goroutines, and the grader must already have stopped making progress.
 //
-// The position includes the callers, because an endless loop may spend its time in a correct helper.
-func Stuck(stacks []byte) string {
-	var lines []string
-	for goroutine := range strings.SplitSeq(string(stacks), "\n\n") {
-		found := pendingCall(goroutine)
-		// A blocked call may only be waiting for a lock that a busy call holds.
-		if len(found) > 0 && busy.MatchString(goroutine) {
-			lines = found
-			break
-		}
-		if len(lines) == 0 {
-			lines = found
-		}
+// An endless loop may spend its time in a correct helper, so Stuck takes multiple samples, and omits the
+// calls that return. It includes the callers in case every sample is in that helper.
+func Stuck(stacks func() []byte) string {
+	lines := awaitedCall(stacks())
+	for range samples - 1 {
+		time.Sleep(time.Millisecond)
+		lines = withoutReturnedCalls(lines, awaitedCall(stacks()))
 	}
 	if len(lines) == 0 {
 		return ""
 	}
 	lines = slices.Compact(lines)
 	return " (in " + strings.Join(lines[:min(len(lines), maxStuckLines)], ", called from ") + ")"
+}
+
+// awaitedCall returns the positions of the call that the grader is waiting for, innermost first.
+func awaitedCall(stacks []byte) (lines []string) {
+	for goroutine := range strings.SplitSeq(string(stacks), "\n\n") {
+		found := pendingCall(goroutine)
+		// A blocked call may only be waiting for a lock that a busy call holds.
+		if len(found) > 0 && busy.MatchString(goroutine) {
+			return found
+		}
+		if len(lines) == 0 {
+			lines = found
+		}
+	}
+	return lines
+}
+
+// withoutReturnedCalls removes the positions of the calls that must have returned before a later sample.
+func withoutReturnedCalls(lines, later []string) []string {
+	for depth := 1; depth <= min(len(lines), len(later)); depth++ {
+		if depth == len(later) || lines[len(lines)-depth] != later[len(later)-depth] {
+			return lines[len(lines)-depth:]
+		}
+	}
+	return lines
 }
 
 // describeFrame returns the position of a frame, or the name of its function if the line is unknown.

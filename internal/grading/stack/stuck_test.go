@@ -1,6 +1,7 @@
 package stack
 
 import (
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -46,7 +47,7 @@ func TestStuckBlamesOnlyTheCallThatTheGraderAwaits(t *testing.T) {
 			}
 			// The goroutines need a few more instructions to block.
 			assert.EventuallyWithT(t, func(t *assert.CollectT) {
-				assert.Equal(t, c.want, Stuck(watchdog.Stacks()))
+				assert.Equal(t, c.want, Stuck(watchdog.Stacks))
 			}, time.Minute, time.Millisecond)
 			s.stop.Store(true)
 			close(s.release)
@@ -62,7 +63,30 @@ quorumlab/docs/exercises/raft.(*Server).Start(0xc000012345)
 quorumlab/internal/grading/steer.(*world).boot(...)
 	/home/ada/internal/grading/steer/world.go:40 +0x5
 `
-	assert.Equal(t, " (in function (*Server).Start)", Stuck([]byte(dump)))
+	assert.Equal(t, " (in function (*Server).Start)", Stuck(func() []byte { return []byte(dump) }))
+}
+
+func TestStuckOmitsHelperThatReturns(t *testing.T) {
+	for _, c := range []struct {
+		samples [][]int // line numbers, innermost first
+		want    string
+	}{
+		{[][]int{{32, 22, 5}, {31, 22, 5}, {22, 5}}, " (in commit.go:22, called from commit.go:5)"},
+		{[][]int{{32, 22, 5}, {41, 23, 5}}, " (in commit.go:22, called from commit.go:5)"},
+		{[][]int{{21, 5}, {32, 22, 5}}, " (in commit.go:21, called from commit.go:5)"},
+		{[][]int{{32, 22}, {31, 22}}, " (in commit.go:32, called from commit.go:22)"},
+	} {
+		taken := 0
+		stacks := func() []byte {
+			dump := []byte("goroutine 7 [running]:\n")
+			for _, line := range c.samples[taken%len(c.samples)] {
+				dump = fmt.Appendf(dump, "commit.f()\n\t/home/ada/docs/exercises/commit/commit.go:%d +0x5\n", line)
+			}
+			taken++
+			return append(dump, "quorumlab/internal/grading.try()\n\t/home/ada/internal/grading/grading.go:40 +0x5\n"...)
+		}
+		assert.Equal(t, c.want, Stuck(stacks), c.samples)
+	}
 }
 
 // The line directives make the following functions appear to be a student's code.
