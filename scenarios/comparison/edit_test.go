@@ -48,6 +48,7 @@ func mergeLatencies(figure *plots.Figure) {
 	figure.Charts = figure.Charts[:1]
 	figure.Charts[0].Curves = []plots.Curve{p50, p99}
 	figure.Charts[0].Y = plots.Axis{Label: "latency (ms)", Log: true}
+	figure.Title, figure.Caption = "Raft's latency by request rate", "" // they described the whole study
 }
 
 func addObjective(chart *plots.Chart) {
@@ -60,6 +61,7 @@ func addObjective(chart *plots.Chart) {
 func latencyByThroughput(figure *plots.Figure) {
 	p99, throughput := figure.Charts[1], figure.Charts[2]
 	figure.Charts = []plots.Chart{p99.Against(throughput)}
+	figure.Title = "p99 latency by throughput"
 }
 
 func saveCDF(results *comparison.Results, path string) error {
