@@ -68,14 +68,14 @@ func (c *checkReport) acceptedUntil(name string) (until time.Duration, doubt str
 		return 0, fmt.Sprintf("With reads=%s, reads bypass the mechanism that some invariants check.", p.Settings.Reads)
 	case !e.isJudged && e.invariantsUntil == 0:
 		return 0, notRecorded
-	case name == termsInvariant && c.firstDataLoss() < e.invariantsUntil:
-		return c.firstDataLoss(), lostTerm
+	case name == termsInvariant && firstDataLoss(c.Result) < e.invariantsUntil:
+		return firstDataLoss(c.Result), lostTerm
 	case !isOfHistory:
 		return e.invariantsUntil, stoppedEarly
 	case !e.isJudged:
 		return 0, stillRunning
 	case name == livenessFailure.Invariant:
-		return throughoutIf(c.showsRecovery(), livenessDoubt)
+		return throughoutIf(showsRecovery(c.Result), livenessDoubt)
 	case name == undrained:
 		return throughoutIf(e.clientsFinished, livenessDoubt)
 	case name == linearizable && p.omitsReads:
@@ -92,7 +92,7 @@ func (c *checkReport) acceptedUntil(name string) (until time.Duration, doubt str
 const termsInvariant = "Terms Never Go Down"
 
 // firstDataLoss returns when a fault first destroyed synced data, or runrecord.Throughout if none did.
-func (r *Result) firstDataLoss() time.Duration {
+func firstDataLoss(r *Result) time.Duration {
 	first := runrecord.Throughout
 	for _, h := range r.injected.hits {
 		if h.DataLostAt > 0 {
@@ -110,7 +110,7 @@ func throughoutIf(isAccepted bool, doubt string) (time.Duration, string) {
 }
 
 // showsRecovery reports whether the liveness check passed, in this run or in a longer run with the same faults.
-func (r *Result) showsRecovery() bool {
+func showsRecovery(r *Result) bool {
 	return r.TooSlow == "" && cmp.Or(r.recovery, r).checks.Resumed > 0
 }
 
@@ -131,11 +131,11 @@ func (c *checkReport) addHistoryViolation() {
 	}
 	from, until, report := rejected.firstViolation()
 	report.Names, report.Times = machinesOf(c.Operations), timesOf(c.Operations)
-	first := c.withVerdict(linearizabilityFailure, describeNoOrder(report))
+	first := withVerdict(c.Result, linearizabilityFailure, describeNoOrder(report))
 	first.Report = report
-	v := first.violationAt(c.timeOfReturn(until))
+	v := violationAt(first, timeOfReturn(c.Result, until))
 	if c.Failure == linearizabilityFailure {
-		reported := c.violationAt(c.FailedAt())
+		reported := violationAt(c.Result, c.FailedAt())
 		reported.IsReported = true
 		completesBoth := slices.ContainsFunc(c.Report.Core, func(o linearizability.Operation) bool { return o.Return == until })
 		switch {
@@ -147,11 +147,11 @@ func (c *checkReport) addHistoryViolation() {
 			v = reported
 		}
 	}
-	c.add(v, c.timeOfReturn(from))
+	c.add(v, timeOfReturn(c.Result, from))
 }
 
 // timeOfReturn converts the logical time of a response to virtual time.
-func (r *Result) timeOfReturn(logical int64) time.Duration {
+func timeOfReturn(r *Result, logical int64) time.Duration {
 	for _, o := range r.Operations {
 		if o.Return == logical {
 			return o.Ended
@@ -179,20 +179,20 @@ func (c *checkReport) addOtherViolations() {
 		}
 		switch {
 		case found.class != c.Failure:
-			c.add(c.withVerdict(found.class, found.text).violationAt(found.at), from)
+			c.add(violationAt(withVerdict(c.Result, found.class, found.text), found.at), from)
 		case found.isOnset:
-			c.add(c.reportedViolation(found.at), from)
+			c.add(reportedViolation(c.Result, found.at), from)
 		default:
-			c.add(c.reportedViolation(c.FailedAt()), from)
+			c.add(reportedViolation(c.Result, c.FailedAt()), from)
 		}
 	}
 }
 
 // reportedViolation describes the violation that determines the run's verdict.
-func (r *Result) reportedViolation(at time.Duration) runrecord.Violation {
-	v := r.violationAt(at)
+func reportedViolation(r *Result, at time.Duration) runrecord.Violation {
+	v := violationAt(r, at)
 	if r.extent.followUp != nil {
-		v = r.extent.followUp.violationAt(at)
+		v = violationAt(r.extent.followUp, at)
 		v.Headline += " A follow-up run found this violation."
 	}
 	v.IsReported = true
@@ -200,7 +200,7 @@ func (r *Result) reportedViolation(at time.Duration) runrecord.Violation {
 }
 
 // withVerdict returns a copy of r whose verdict is another violation.
-func (r *Result) withVerdict(class Class, text string) *Result {
+func withVerdict(r *Result, class Class, text string) *Result {
 	other := *r
 	other.Violation, other.Report, other.details = "", linearizability.Report{}, violationDetails{}
 	other.setViolation(class, text)
@@ -208,7 +208,7 @@ func (r *Result) withVerdict(class Class, text string) *Result {
 }
 
 // violationAt describes the violation in r's verdict, and dates it to the given time.
-func (r *Result) violationAt(at time.Duration) runrecord.Violation {
+func violationAt(r *Result, at time.Duration) runrecord.Violation {
 	report, name := reporterOf(r), r.Failure.invariantLabel()
 	headline := report.headline()
 	if r.Failure.Judge != Expected && !strings.Contains(strings.ToLower(headline), strings.ToLower(name)) {
