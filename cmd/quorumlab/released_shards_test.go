@@ -161,9 +161,10 @@ func TestReleasedStudyShardsMerge(t *testing.T) {
 	checkReleasedStudy(t, release05, "views") // with --why, --distribution and --timeline
 	checkReleasedStudy(t, release06, "study")
 	checkReleasedStudy(t, release015, "study")
-	checkReleasedStudy(t, release015, "retired") // fixes one setting that no longer exists, and varies another
-	checkReleasedStudy(t, release016, "traffic") // varies snapshot-keep, and has the divisors of the traffic metrics
-	checkReleasedStudy(t, release016, "outage")  // has an availability and a timeline
+	checkReleasedStudy(t, release015, "retired")      // fixes one setting that no longer exists, and varies another
+	checkReleasedStudy(t, release016, "traffic")      // varies snapshot-keep, and has the divisors of the traffic metrics
+	checkReleasedStudy(t, release016, "outage")       // has an availability and a timeline
+	checkReleasedStudy(t, release017, "availability") // has runs without a leader, and runs with too few requests
 }
 
 // Release 0.16 found no clear dip in these runs, although it saved their waits for a new leader.

@@ -41,6 +41,8 @@ const (
 	release015 = released + "/0.15"
 	// release016 contains files written by release 0.16.
 	release016 = released + "/0.16"
+	// release017 contains files written by release 0.17.
+	release017 = released + "/0.17"
 )
 
 // releasedFiles returns the files in dirs that match pattern. Each directory must have a match.

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// This file reads the files that users' tests wrote with releases 0.6 to 0.16.
+// This file reads the files that users' tests wrote with releases 0.6 to 0.17.
 
 // The expectation's time limit is shorter than an election, so the replay must still fail.
 func TestReleasedReplayOfExpectation(t *testing.T) {
@@ -68,6 +68,14 @@ func TestReleasedReplayOfCrashWhileGivingUp(t *testing.T) {
 	requireFailedExpectation(t, release016+"/handler-replay.json", s, "raft")
 	s.NoAutomaticFaults = true // a replay keeps its faults, although they were automatic
 	requireFailedExpectation(t, release016+"/handler-replay.json", s, "raft")
+}
+
+// The replay makes a call take effect and then time out, and later calls fail for a limited time.
+func TestReleasedReplayOfCallTimeout(t *testing.T) {
+	consumer := lab.Consumer{Queue: "orders"}.Handle(chargeAndAcknowledge)
+	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 2}, consumer)
+	s.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	requireFailedExpectation(t, release017+"/call-timeout-replay.json", s, "raft")
 }
 
 // TestReleasedReplayOptions covers the fullChunks, only and wantViolation fields of release 0.9.

@@ -109,6 +109,14 @@ func TestReleasedMaelstrom(t *testing.T) {
 	t.Run("0.15", func(t *testing.T) { checkReleasedMaelstrom(t, release015+"/maelstrom") })
 }
 
+func TestReleasedMaelstromKeepsShrinkTimeout(t *testing.T) {
+	path := release017 + "/maelstrom/results.json"
+	var report maelstrom.Report
+	readJSON(t, path, &report)
+	requireKept(t, path, report)
+	assert.True(t, report.ShrinkTimedOut)
+}
+
 func checkReleasedMaelstrom(t *testing.T, dir string) {
 	var report maelstrom.Report
 	readJSON(t, dir+"/results.json", &report)

@@ -57,7 +57,7 @@ func TestReleasedTraces(t *testing.T) {
 // TestReleasedStepLinks opens step mode links as the player does. A link keeps its commands and its
 // step, and either produces the saved trace or has a note that it may not.
 func TestReleasedStepLinks(t *testing.T) {
-	for _, line := range linesOf(t, release016+"/step-links.jsonl") {
+	for _, line := range slices.Concat(linesOf(t, release016+"/step-links.jsonl"), linesOf(t, release017+"/step-links.jsonl")) {
 		var saved struct {
 			Link, Protocol, Trace string
 			At                    int
