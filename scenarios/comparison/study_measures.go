@@ -47,7 +47,7 @@ var (
 	// heartbeats and their responses, which an idle cluster also sends.
 	Messages = study.Messages
 	// Bytes is the number of bytes sent between servers per command, as estimated by node.Sizer.
-	// Like Messages, it excludes heartbeats.
+	// Like Messages, it covers all seeds and excludes heartbeats.
 	Bytes = study.Bytes
 	// FollowerLag is the time-averaged number of committed entries that the slowest member has not
 	// yet applied, even if that member is down. The protocol must report node.Status.Applied.
