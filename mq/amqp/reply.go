@@ -17,7 +17,7 @@ func (ch *channel) consumeReplies(m basicConsume, cons *consumer) *exception {
 	c := ch.connection
 	queue := c.host.Qualify(randomName(replyTo + "."))
 	options := mq.QueueOptions{Owner: c.owner, AutoDelete: true, DeliveryLimit: mq.NoDeliveryLimit}
-	if _, err := declare(c.gateway, mq.DeclareQueue{Queue: queue, Options: options}); err != nil {
+	if _, err := c.declare(mq.DeclareQueue{Queue: queue, Options: options}); err != nil {
 		return queueException(queue, err)
 	}
 	c.own(queue)

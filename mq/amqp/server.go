@@ -10,6 +10,7 @@ import (
 	"quorumlab/internal/server/budget"
 	"quorumlab/internal/server/frontend"
 	"quorumlab/internal/server/refusals"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/mq"
 	"quorumlab/mq/front"
 )
@@ -77,12 +78,15 @@ type gateway struct {
 func (g *gateway) holder() mq.ConsumerID { return g.ID.Consumer(0) }
 
 // declare executes a DeclareQueue, DeclareExchange or Bind command, unless the command would exceed
-// a server limit.
-func declare(g *gateway, c front.Question[mq.Declared]) (mq.Declared, error) {
-	if err := g.Admit(c); err != nil {
+// a server limit. If the virtual host has been deleted, the error is an exception.
+func (c *connection) declare(d front.Question[mq.Declared]) (mq.Declared, error) {
+	if err := c.gateway.Admit(d); err != nil {
 		return mq.Declared{}, err
 	}
-	return front.Ask(g, c)
+	if c.host == vhost.Default {
+		return front.Ask(c.gateway, d)
+	}
+	return c.declareInVhost(d)
 }
 
 func isLimit(err error) bool {

@@ -57,11 +57,12 @@ func (r hostRace) begin(request string, commands int) *pausedRequest {
 	return p
 }
 
-// beginRequest sends a request without a body, and returns when it has finished or stalled.
+// beginRequest sends a request, and returns when it has finished or stalled.
 func beginRequest(t *testing.T, a api, line string) *pausedRequest {
 	ctx, cancel := context.WithCancel(t.Context())
 	method, path, _ := strings.Cut(line, " ")
-	request, err := http.NewRequestWithContext(ctx, method, a.url+path, nil)
+	path, body, _ := strings.Cut(path, " ")
+	request, err := http.NewRequestWithContext(ctx, method, a.url+path, strings.NewReader(body))
 	require.NoError(t, err)
 	request.SetBasicAuth("guest", "guest")
 	request.Header.Set("Content-Type", "application/json")
@@ -155,15 +156,18 @@ func TestDeletionSparesNewVhost(t *testing.T) {
 // A client gives up on a stalled deletion, and deletes and creates the host through another process.
 // The first deletion then resumes, either before or after its gateway has expired.
 func TestAbandonedDeletionSparesNewVhost(t *testing.T) {
-	for _, stall := range []time.Duration{time.Second, time.Minute} {
-		atEachStep(t, stall.String(), func(t *testing.T, commands int) (wasPaused bool) {
+	for _, c := range []struct {
+		stall time.Duration
+		body  string // an unread body would hide the disconnection from the server
+	}{{time.Second, ""}, {time.Minute, ""}, {time.Second, "{}"}} {
+		atEachStep(t, c.stall.String()+c.body, func(t *testing.T, commands int) (wasPaused bool) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newHostRace(t)
-				abandoned := r.begin(deleteHost, commands)
+				abandoned := r.begin(deleteHost+" "+c.body, commands)
 				wasPaused = abandoned.link.isHolding()
 				abandoned.giveUp()
-				time.AfterFunc(stall, abandoned.link.heal)
-				time.Sleep(stall / 2)
+				time.AfterFunc(c.stall, abandoned.link.heal)
+				time.Sleep(c.stall / 2)
 
 				status, _ := r.client.do(t, deleteHost)
 				if status == http.StatusServiceUnavailable { // the request cannot tell the old host from a new one
@@ -231,6 +235,32 @@ func TestWaitingDeletionSparesNewVhost(t *testing.T) {
 		})
 	}
 	assert.NotZero(t, waited)
+}
+
+// A deletion waits for another one in the same process, while a client of another process creates the
+// host again and publishes.
+func TestQueuedDeletionSparesNewVhost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newHostRace(t)
+		const delay = 10 * time.Millisecond
+		slow := serveInMemory(t, slowQueue{r.queue, delay})
+		first := beginRequest(t, slow, deleteHost)
+		time.Sleep(delay)
+		second := beginRequest(t, slow, deleteHost)
+		time.Sleep(delay / 2)
+		for r.exists() {
+			require.Zero(t, first.status, "the deletion ended, but the host exists")
+			time.Sleep(delay)
+		}
+		r.client.must(t, createHost)
+		r.publish()
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		r.requireNewHost()
+		assert.Equal(t, http.StatusNoContent, first.status)
+		assert.Equal(t, http.StatusServiceUnavailable, second.status)
+		slow.must(t, deleteHost)
+	})
 }
 
 // A queue's declaration stalls while its host is deleted, makes some progress, and finishes after

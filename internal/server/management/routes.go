@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -102,6 +103,13 @@ func (s *Server) route(w *usage, h *http.Request) (any, error) {
 		if wanted != method {
 			allowed = append(allowed, wanted)
 			continue
+		}
+		// A deletion must notice that its client has given up, but net/http watches for a
+		// disconnection only after the body has been read.
+		if method == http.MethodDelete {
+			if _, err := io.Copy(io.Discard, h.Body); err != nil {
+				return nil, badRequest("can't read the body: %v", err)
+			}
 		}
 		var err error
 		if needsOnlyNamed(route.pattern) {

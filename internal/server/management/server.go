@@ -60,6 +60,7 @@ type Server struct {
 	refusals refusals.Log
 
 	changingHosts chan struct{} // semaphore; see lockHosts
+	deletingHosts sync.Map      // set of the virtual hosts that this process is deleting
 }
 
 func (s *Server) prepare(b *budget.Budget) {

@@ -1,0 +1,153 @@
+package management_test
+
+import (
+	"net"
+	"net/http"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	client "github.com/rabbitmq/amqp091-go"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"quorumlab/internal/server/memnet"
+	"quorumlab/mq/amqp"
+)
+
+// declarations contains a request for each kind of object that a new host could inherit.
+var declarations = map[string]string{
+	"queue":    "PUT /api/queues/v/late",
+	"exchange": "PUT /api/exchanges/v/late",
+	"binding":  "POST /api/bindings/v/e/amq.topic/e/amq.fanout",
+}
+
+// A client declares an object, and publishes, at each step of a deletion. The deletion continues until
+// the host is absent, and another process creates the host before the deletion resumes or after it crashes.
+func TestNewVhostInheritsNothing(t *testing.T) {
+	for kind, declaration := range declarations {
+		for ending, stall := range map[string]time.Duration{"resume": 0, "crash": time.Minute} {
+			atEachStep(t, kind+"/"+ending, func(t *testing.T, commands int) (wasPaused bool) {
+				synctest.Test(t, func(t *testing.T) {
+					r := newHostRace(t)
+					deletion := r.begin(deleteHost, commands)
+					wasPaused = deletion.link.isHolding()
+					beginRequest(t, r.client, declaration)
+					r.client.do(t, `POST /api/exchanges/v/amq.default/publish {"routing_key":"late","payload":"old","payload_encoding":"string"}`)
+					for r.exists() {
+						require.Zero(t, deletion.status, "the deletion ended, but the host exists")
+						deletion.advance()
+					}
+					time.Sleep(stall)
+
+					r.client.must(t, createHost)
+					r.publish()
+					deletion.resume()
+					time.Sleep(time.Minute)
+					r.requireNewHost()
+				})
+				return wasPaused
+			})
+		}
+	}
+}
+
+// A declaration stalls after each of its commands, and resumes once the deletion has finished.
+func TestDeclarationInDeletedVhostLeavesNothing(t *testing.T) {
+	for kind, declaration := range declarations {
+		atEachStep(t, kind, func(t *testing.T, commands int) (wasPaused bool) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newHostRace(t)
+				late := r.begin(declaration, commands)
+				wasPaused = late.link.isHolding()
+				r.client.must(t, deleteHost)
+				late.resume()
+				time.Sleep(time.Minute)
+
+				r.client.must(t, createHost)
+				r.publish()
+				r.requireNewHost()
+			})
+			return wasPaused
+		})
+	}
+}
+
+// A deletion crashes after each of its commands. A declaration must succeed if the host survives, and
+// otherwise close its connection. Closing a surviving host's connection would delete its exclusive queues.
+func TestDeclarationWaitsForCrashedDeletion(t *testing.T) {
+	waited := 0
+	atEachStep(t, "crash", func(t *testing.T, commands int) (wasPaused bool) {
+		synctest.Test(t, func(t *testing.T) {
+			r := newHostRace(t)
+			ch := r.openChannel()
+			wasPaused = r.begin(deleteHost, commands).link.isHolding()
+			start := time.Now()
+			_, err := ch.QueueDeclare("late", true, false, false, false, nil)
+			if !r.exists() {
+				require.Error(t, err)
+				return
+			}
+			require.NoError(t, err)
+			r.client.must(t, "GET /api/queues/v/late")
+			if time.Since(start) > 0 {
+				waited++
+			}
+		})
+		return wasPaused
+	})
+	assert.NotZero(t, waited)
+}
+
+// A waiting declaration must not prevent a deletion, or outlive one.
+func TestDeletionEndsWaitingDeclaration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newHostRace(t)
+		deletion := r.begin(deleteHost, 4)
+		declaration := beginRequest(t, r.client, declarations["queue"])
+		time.Sleep(time.Second)
+		require.Zero(t, declaration.status, "the declaration must be waiting")
+		deletion.resume()
+		time.Sleep(time.Second)
+		synctest.Wait()
+		assert.Equal(t, http.StatusNoContent, deletion.status)
+		assert.Equal(t, http.StatusServiceUnavailable, declaration.status)
+	})
+}
+
+// A client gives up on a waiting declaration, whose next attempt would find the new host.
+func TestAbandonedDeclarationStaysOutOfNewVhost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newHostRace(t)
+		deletion := r.begin(deleteHost, 4)
+		declaration := beginRequest(t, r.client, declarations["queue"])
+		require.Zero(t, declaration.status, "the declaration must be waiting")
+		declaration.giveUp()
+		synctest.Wait()
+		deletion.resume()
+		r.client.must(t, createHost)
+		r.publish()
+		time.Sleep(time.Minute)
+		r.requireNewHost()
+	})
+}
+
+func (r hostRace) exists() bool {
+	status, _ := r.client.do(r.t, "GET /api/vhosts/v")
+	return status == http.StatusOK
+}
+
+// openChannel connects to the virtual host through a separate AMQP server.
+func (r hostRace) openChannel() *client.Channel {
+	l, s := memnet.Listen(&net.TCPAddr{}), &amqp.Server{Queue: r.queue}
+	go s.Serve(l)
+	r.t.Cleanup(func() { s.Close() })
+	pipe, err := l.Dial()
+	require.NoError(r.t, err)
+	login := &client.PlainAuth{Username: "guest", Password: "guest"}
+	c, err := client.Open(pipe, client.Config{Vhost: "v", SASL: []client.Authentication{login}})
+	require.NoError(r.t, err)
+	ch, err := c.Channel()
+	require.NoError(r.t, err)
+	return ch
+}
