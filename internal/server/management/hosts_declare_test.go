@@ -35,7 +35,7 @@ func TestNewVhostInheritsNothing(t *testing.T) {
 					beginRequest(t, r.client, declaration)
 					r.client.do(t, `POST /api/exchanges/v/amq.default/publish {"routing_key":"late","payload":"old","payload_encoding":"string"}`)
 					for r.exists() {
-						require.Zero(t, deletion.status, "the deletion ended, but the host exists")
+						require.True(t, deletion.link.isHolding(), "the deletion has stopped, but the host exists")
 						deletion.advance()
 					}
 					time.Sleep(stall)
