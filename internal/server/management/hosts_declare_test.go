@@ -1,6 +1,8 @@
 package management_test
 
 import (
+	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"testing"
@@ -11,8 +13,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/server/budget"
 	"quorumlab/internal/server/memnet"
 	"quorumlab/mq/amqp"
+	"quorumlab/mq/front"
 )
 
 // declarations contains a request for each kind of object that a new host could inherit.
@@ -80,7 +84,8 @@ func TestDeclarationWaitsForCrashedDeletion(t *testing.T) {
 	atEachStep(t, "crash", func(t *testing.T, commands int) (wasPaused bool) {
 		synctest.Test(t, func(t *testing.T) {
 			r := newHostRace(t)
-			ch := r.openChannel()
+			_, openChannel := r.serveAMQP(budget.New(1 << 30))
+			ch := openChannel()
 			wasPaused = r.begin(deleteHost, commands).link.isHolding()
 			start := time.Now()
 			_, err := ch.QueueDeclare("late", true, false, false, false, nil)
@@ -132,22 +137,98 @@ func TestAbandonedDeclarationStaysOutOfNewVhost(t *testing.T) {
 	})
 }
 
+// A server's shutdown must not wait for a reservation to end.
+func TestShutdownEndsWaitingDeclaration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newHostRace(t)
+		server, openChannel := r.serveAMQP(budget.New(1 << 30))
+		r.begin(deleteHost, 4)
+		result := beginDeclaration(openChannel(), "late")
+		require.Empty(t, result, "the declaration must be waiting")
+		ctx, cancel := context.WithTimeout(t.Context(), front.GatewayTimeout/2)
+		defer cancel()
+		require.NoError(t, server.Shutdown(ctx))
+		assert.ErrorContains(t, <-result, "shutting down")
+	})
+}
+
+// Waiting declarations have not created their queues yet, so each of them fits within the limit.
+// Once the deletion has crashed, only some of them may succeed.
+func TestWaitingDeclarationsRespectQueueLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newHostRace(t)
+		limits := budget.New(1 << 30)
+		limits.Queues = 5 // includes the marker, q and old
+		_, openChannel := r.serveAMQP(limits)
+		r.begin(deleteHost, 4)
+		var results []<-chan error
+		for i := range 10 {
+			results = append(results, beginDeclaration(openChannel(), fmt.Sprint("late", i)))
+			require.Empty(t, results[i], "the declaration must be waiting")
+			time.Sleep(time.Millisecond)
+		}
+		created := 0
+		for _, result := range results {
+			if <-result == nil {
+				created++
+			}
+		}
+		assert.Equal(t, 2, created)
+	})
+}
+
+// A declaration stalls after each of its commands, and resumes in a new host after its gateway has
+// expired.
+func TestExpiredDeclarationStaysOutOfNewVhost(t *testing.T) {
+	for kind, declaration := range declarations {
+		atEachStep(t, kind, func(t *testing.T, commands int) (wasPaused bool) {
+			synctest.Test(t, func(t *testing.T) {
+				r := newHostRace(t)
+				late := r.begin(declaration, commands)
+				wasPaused = late.link.isHolding()
+				r.client.must(t, deleteHost)
+				r.client.must(t, createHost)
+				r.publish()
+				time.Sleep(time.Minute)
+				late.resume()
+				time.Sleep(time.Minute)
+				r.requireNewHost()
+			})
+			return wasPaused
+		})
+	}
+}
+
 func (r hostRace) exists() bool {
 	status, _ := r.client.do(r.t, "GET /api/vhosts/v")
 	return status == http.StatusOK
 }
 
-// openChannel connects to the virtual host through a separate AMQP server.
-func (r hostRace) openChannel() *client.Channel {
+// serveAMQP starts a separate AMQP server, and returns a function that opens a channel to the virtual
+// host on a new connection.
+func (r hostRace) serveAMQP(limits *budget.Budget) (_ *amqp.Server, openChannel func() *client.Channel) {
 	l, s := memnet.Listen(&net.TCPAddr{}), &amqp.Server{Queue: r.queue}
-	go s.Serve(l)
+	go s.Serve(limits.Attach(l))
 	r.t.Cleanup(func() { s.Close() })
-	pipe, err := l.Dial()
-	require.NoError(r.t, err)
-	login := &client.PlainAuth{Username: "guest", Password: "guest"}
-	c, err := client.Open(pipe, client.Config{Vhost: "v", SASL: []client.Authentication{login}})
-	require.NoError(r.t, err)
-	ch, err := c.Channel()
-	require.NoError(r.t, err)
-	return ch
+	return s, func() *client.Channel {
+		pipe, err := l.Dial()
+		require.NoError(r.t, err)
+		login := &client.PlainAuth{Username: "guest", Password: "guest"}
+		c, err := client.Open(pipe, client.Config{Vhost: "v", SASL: []client.Authentication{login}})
+		require.NoError(r.t, err)
+		ch, err := c.Channel()
+		require.NoError(r.t, err)
+		return ch
+	}
+}
+
+// beginDeclaration declares a queue, and returns when the declaration has finished or is waiting.
+func beginDeclaration(ch *client.Channel, queue string) <-chan error {
+	result := make(chan error, 1)
+	go func() {
+		_, err := ch.QueueDeclare(queue, true, false, false, false, nil)
+		result <- err
+	}()
+	synctest.Wait()
+	return result
 }
