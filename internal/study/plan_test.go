@@ -62,3 +62,24 @@ func TestCommandStatesChosenSeeds(t *testing.T) {
 	assert.Contains(t, Request{Scenario: "steady", Seeds: 20}.Command(), "--seeds 20")
 	assert.Contains(t, Request{Scenario: "leader-crash", Seeds: 200}.Command(), "--seeds 200")
 }
+
+// The outage observer inspects the cluster whenever time advances, which adds about 15% to a run.
+func TestOutagesAreObservedOnlyIfNeeded(t *testing.T) {
+	crash, queue := scenario(t, "leader-crash"), scenario(t, "queue-simple")
+	for name, c := range map[string]struct {
+		study Study
+		want  bool
+	}{
+		"other metrics":            {Study{Scenario: crash, Measure: []Measure{Percentile(99), Throughput, LongestGap, Leaderless}}, false},
+		"timeline without a fault": {Study{Scenario: queue, Measure: []Measure{Percentile(99)}, Timeline: true}, false},
+		"timeline of a fault":      {Study{Scenario: crash, Measure: []Measure{Percentile(99)}, Timeline: true}, true},
+		"availability":             {Study{Scenario: queue, Measure: []Measure{Availability}}, true},
+	} {
+		plan, err := New(c.study)
+		require.NoError(t, err, name)
+		at := plan.positions[0]
+		lab.Observe(at.scenario, lab.Raft, 1, func(w *sim.World) {
+			assert.Equal(t, c.want, plan.observe(w, at, lab.Raft, 1).service != nil, name)
+		})
+	}
+}
