@@ -24,6 +24,7 @@ const maxRecompiledLines = 2500
 // Go recompiles a package for its white-box tests. It then also recompiles every package that the tests
 // import, directly or indirectly, if that package imports the package under test.
 func TestWhiteBoxTestsCauseLittleRecompilation(t *testing.T) {
+	testflags.OnlySlow(t)
 	graph := importGraph(t)
 	withWhiteBoxTests := 0
 	for dir := range graph {

@@ -83,6 +83,7 @@ var (
 
 // Each code span in the tables must be a valid setting, or a Go expression that compiles.
 func TestGuideTablesUseExistingNames(t *testing.T) {
+	testflags.OnlySlow(t)
 	imports, err := compiled()
 	require.NoError(t, err)
 	files := token.NewFileSet()

@@ -19,6 +19,7 @@ import (
 
 // The quorumlab command rebuilds itself, the player's engine and the exercises from its embedded files.
 func TestSourceIsEmbedded(t *testing.T) {
+	testflags.OnlySlow(t)
 	var dirs []string
 	for _, dir := range packages(t) {
 		if dir != "internal" && !isIn(dir, "examples", "programs") { // the command does not need these packages

@@ -10,6 +10,7 @@ import (
 
 	"quorumlab/internal/draw/figure"
 	"quorumlab/internal/study"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/plots"
 )
 
@@ -26,6 +27,7 @@ func notesOf(f *plots.Figure) []string {
 }
 
 func TestStudyImagesHaveTheTextOfTheSlides(t *testing.T) {
+	testflags.OnlySlow(t)
 	var fileNames []string
 	for _, r := range []study.Request{
 		{Scenario: "leader-crash", Vary: []string{"latency=1ms,10ms,20ms"}, Set: []string{"servers=3"}, Measure: []string{"gap"}, Why: true},

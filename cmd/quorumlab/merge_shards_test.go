@@ -242,6 +242,7 @@ func TestDocumentedFixProgress(t *testing.T) {
 }
 
 func TestShardCountsOnlyItsOwnSeeds(t *testing.T) {
+	testflags.OnlySlow(t)
 	t.Chdir(t.TempDir())
 	mustCall(t, exitOK, shortSweep+"--seeds 6 --results sweep.jsonl")
 	out := mustCall(t, exitOK, shortSweep+"--seed 3 --seeds 3 --shard 2/2 --results sweep.jsonl")

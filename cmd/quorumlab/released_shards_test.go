@@ -169,6 +169,7 @@ func TestReleasedStudyShardsMerge(t *testing.T) {
 
 // Release 0.16 found no clear dip in these runs, although it saved their waits for a new leader.
 func TestReleasedRecoveryTimesAreRecalculated(t *testing.T) {
+	testflags.OnlySlow(t)
 	var got struct {
 		Study struct {
 			Timelines []struct{ BackAfter float64 }

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/links"
 	"quorumlab/play"
 	"quorumlab/trace"
@@ -19,6 +20,7 @@ import (
 // TestReleasedTraces opens saved traces as the player does. Together they cover every command, every
 // draft= protocol, warnings, violations and each verdict of find.
 func TestReleasedTraces(t *testing.T) {
+	testflags.OnlySlow(t)
 	changed, skipped := 0, 0
 	for _, p := range []trace.Protocol{trace.Raft, trace.Paxos, trace.Synod} {
 		inDirectories, err := filepath.Glob(filepath.Join(released, "0.*", "traces", p.Name, "*"))

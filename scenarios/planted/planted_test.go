@@ -174,6 +174,7 @@ func TestPatchRenamesFile(t *testing.T) {
 }
 
 func TestHeader(t *testing.T) {
+	testflags.OnlySlow(t)
 	const diff = "--- a/internal/wal/log.go\n+++ b/internal/wal/log.go\n@@ -1 +1 @@\n-a\n+b\n"
 	b, err := planted.Parse("bug", "It is so.\n\nBreaks: a rule: of a paper\nSeen in: a system\nClients: wonder\nCaught by: inside: Log Matching\nCaught by: outside: lost write\n"+diff)
 	require.NoError(t, err)
@@ -319,6 +320,7 @@ func FuzzParse(f *testing.F) {
 
 // The search for a bug in a shared package must also use the queue-swarm scenario.
 func TestPatchedFileDeterminesWhichScenariosRun(t *testing.T) {
+	testflags.OnlySlow(t)
 	for file, want := range map[string][]string{
 		"rsm/executor.go":             {"swarm", "queue-swarm"},
 		"internal/wal/file.go":        {"swarm", "queue-swarm"},

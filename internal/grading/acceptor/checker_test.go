@@ -174,6 +174,7 @@ func keepHighest(a *student, p synod.Proposal) bool {
 }
 
 func TestReferenceAcceptorPasses(t *testing.T) {
+	testflags.OnlySlow(t)
 	config := synod.Config{Proposers: []node.ID{1, 2, 3}, Acceptors: []node.ID{4, 5, 6}, Patience: 1, Backoff: 1}
 	c := NewChecker(func(env node.Env) node.Handler { return synod.NewAcceptor(env, config) }, 50)
 	failed, report := mistakes(c)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"quorumlab/internal/system/watchdog"
+	"quorumlab/internal/testing/testflags"
 )
 
 // scene runs goroutines that stay in the student's code until the test ends.
@@ -26,6 +27,7 @@ func (s *scene) waitInGrader() {
 }
 
 func TestStuckBlamesOnlyTheCallThatTheGraderAwaits(t *testing.T) {
+	testflags.OnlySlow(t)
 	type call = func(*scene)
 	for name, c := range map[string]struct {
 		calls []call

@@ -15,6 +15,7 @@ import (
 
 	"quorumlab/internal/server/budget"
 	"quorumlab/internal/server/memnet"
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq/amqp"
 	"quorumlab/mq/front"
 )
@@ -29,6 +30,7 @@ var declarations = map[string]string{
 // A client declares an object, and publishes, at each step of a deletion. The deletion continues until
 // the host is absent, and another process creates the host before the deletion resumes or after it crashes.
 func TestNewVhostInheritsNothing(t *testing.T) {
+	testflags.OnlySlow(t)
 	for kind, declaration := range declarations {
 		for ending, stall := range map[string]time.Duration{"resume": 0, "crash": time.Minute} {
 			atEachStep(t, kind+"/"+ending, func(t *testing.T, commands int) (wasPaused bool) {
@@ -180,6 +182,7 @@ func TestWaitingDeclarationsRespectQueueLimit(t *testing.T) {
 // A declaration stalls after each of its commands, and resumes in a new host after its gateway has
 // expired.
 func TestExpiredDeclarationStaysOutOfNewVhost(t *testing.T) {
+	testflags.OnlySlow(t)
 	for kind, declaration := range declarations {
 		atEachStep(t, kind, func(t *testing.T, commands int) (wasPaused bool) {
 			synctest.Test(t, func(t *testing.T) {

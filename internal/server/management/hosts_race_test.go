@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/mq/broker"
 )
 
@@ -114,6 +115,7 @@ func atEachStep(t *testing.T, name string, test func(t *testing.T, commands int)
 // A deletion pauses after each of its commands, while another process runs each prefix of a creation.
 // Then the two requests finish in either order, or the deleting process crashes.
 func TestDeletionSparesNewVhost(t *testing.T) {
+	testflags.OnlySlow(t)
 	newHosts := 0
 	for _, ending := range []string{"deletion first", "creation first", "crash"} {
 		atEachStep(t, ending+"/deletion", func(t *testing.T, deleted int) (deletionPaused bool) {
@@ -266,6 +268,7 @@ func TestQueuedDeletionSparesNewVhost(t *testing.T) {
 // A queue's declaration stalls while its host is deleted, makes some progress, and finishes after
 // another client has created the host and that queue again.
 func TestLateDeclarationSparesNewVhost(t *testing.T) {
+	testflags.OnlySlow(t)
 	atEachStep(t, "declaration", func(t *testing.T, commands int) (wasPaused bool) {
 		for progress := range 6 {
 			synctest.Test(t, func(t *testing.T) {

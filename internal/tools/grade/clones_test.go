@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"quorumlab/internal/testing/testflags"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
@@ -13,6 +15,7 @@ import (
 
 // The test combines every set of exercises that a course may keep with each way of submitting a clone.
 func TestTrimmedClonesAreGradedWithoutNotes(t *testing.T) {
+	testflags.OnlySlow(t)
 	repository := map[string]string{
 		"raft/server.go":                               "package raft //product",
 		"paxos/server.go":                              "package paxos //product",

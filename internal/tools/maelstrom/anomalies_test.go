@@ -357,6 +357,7 @@ func mapped(values []any, f func(any) any) (results []any) {
 }
 
 func TestAnomalies(t *testing.T) {
+	testflags.OnlySlow(t)
 	for _, c := range anomalies {
 		t.Run(c.workload+"/"+c.name, func(t *testing.T) {
 			if strings.HasPrefix(c.workload, "txn-") {
