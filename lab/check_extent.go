@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/linearizability"
 )
 
@@ -107,4 +108,26 @@ func (e *checkExtent) addInvariant(class Class, text string, at time.Duration) {
 // is dated to the end of the run.
 func (r *Result) addToHistory(class Class, text string, at time.Duration) {
 	r.extent.add(foundViolation{class: class, text: text, at: cmp.Or(at, r.Length)})
+}
+
+// evades reports whether the run may have violated the named invariant where its checker does not look.
+func (r *Result) evades(name string) bool {
+	if name == termsInvariant {
+		return firstDataLoss(r) != runrecord.Throughout
+	}
+	return bypassesInvariant(r.planned().Settings, name)
+}
+
+// termsInvariant is checked only between restarts, because a crash may lose a term that was not yet synced.
+const termsInvariant = "Terms Never Go Down"
+
+// firstDataLoss returns when a fault first destroyed synced data, or runrecord.Throughout if none did.
+func firstDataLoss(r *Result) time.Duration {
+	first := runrecord.Throughout
+	for _, h := range r.injected.hits {
+		if h.DataLostAt > 0 {
+			first = min(first, h.DataLostAt)
+		}
+	}
+	return first
 }

@@ -235,3 +235,35 @@ func TestEvidenceListsTheCheckedInvariants(t *testing.T) {
 		assert.ElementsMatch(t, r.Evidence().Invariants, listed, name)
 	}
 }
+
+// A summary must not count an invariant as held if the player would give it no tick.
+func TestEvidenceOmitsEvadedInvariants(t *testing.T) {
+	schedules := map[string][]string{
+		Raft.Name:  {"faults=none", "faults=wipe,start=300ms,end=400ms,target=S2"},
+		Paxos.Name: {"faults=none"}, // its invariants detect a wipe
+	}
+	steady, err := ByName("steady")
+	require.NoError(t, err)
+	evaded := make(map[string]bool)
+	for _, p := range []Protocol{Raft, Paxos} {
+		for _, reads := range []string{"reads=log", "reads=lease", "reads=local"} {
+			for _, faults := range schedules[p.Name] {
+				s, err := steady.With("duration=1s", "rate=10", "read-share=0", reads, faults)
+				require.NoError(t, err)
+				r := Run(s, p, 1)
+				require.Empty(t, r.Violation)
+				for _, property := range r.Checks().Properties {
+					if property.Name == linearizable || property.Name == livenessFailure.Invariant {
+						continue
+					}
+					isHeld := property.HeldUntil >= r.Length
+					assert.Equal(t, isHeld, slices.Contains(r.Evidence().Invariants, property.Name), "%s, %s, %s: %s", p.Name, reads, faults, property.Name)
+					if !isHeld {
+						evaded[property.Name] = true
+					}
+				}
+			}
+		}
+	}
+	assert.Equal(t, map[string]bool{termsInvariant: true, readsWaitInvariant: true, freshReadsInvariant: true}, evaded)
+}

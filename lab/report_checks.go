@@ -88,20 +88,6 @@ func (c *checkReport) acceptedUntil(name string) (until time.Duration, doubt str
 	return throughoutIf(e.historyAccepted, historyUnknown)
 }
 
-// termsInvariant is checked only between restarts, because a crash may lose a term that was not yet synced.
-const termsInvariant = "Terms Never Go Down"
-
-// firstDataLoss returns when a fault first destroyed synced data, or runrecord.Throughout if none did.
-func firstDataLoss(r *Result) time.Duration {
-	first := runrecord.Throughout
-	for _, h := range r.injected.hits {
-		if h.DataLostAt > 0 {
-			first = min(first, h.DataLostAt)
-		}
-	}
-	return first
-}
-
 func throughoutIf(isAccepted bool, doubt string) (time.Duration, string) {
 	if isAccepted {
 		return runrecord.Throughout, ""
