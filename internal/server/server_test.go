@@ -236,14 +236,17 @@ func (c *cluster) awaitState(id node.ID, what string, holds func(*mq.Machine, br
 	}, waitLimit, 10*time.Millisecond, "server %d: %s", id, what)
 }
 
-// awaitReplicas waits until the given servers are the members, and have applied as much as server ahead.
-func (c *cluster) awaitReplicas(ahead node.ID, members ...node.ID) {
+// awaitReplicas waits until the given servers are the members, and have applied every acknowledged command.
+// The server through which a command was sent may lag, because it only relays the leader's response.
+func (c *cluster) awaitReplicas(members ...node.ID) {
 	c.t.Helper()
 	var applied uint64
-	c.awaitState(ahead, "cannot be inspected", func(_ *mq.Machine, s broker.Status) bool {
-		applied = uint64(s.Applied)
-		return true
-	})
+	for _, id := range members {
+		c.awaitState(id, "cannot be inspected", func(_ *mq.Machine, s broker.Status) bool {
+			applied = max(applied, uint64(s.Applied))
+			return true
+		})
+	}
 	for _, id := range members {
 		c.awaitState(id, "has different members or lags behind", func(_ *mq.Machine, s broker.Status) bool {
 			return assert.ObjectsAreEqual(members, s.Members) && uint64(s.Applied) >= applied
@@ -258,7 +261,7 @@ func (c *cluster) requireWhole(members ...node.ID) {
 	last := members[len(members)-1]
 	c.awaitReady(last)
 	c.publish(last, 1, 0)
-	c.awaitReplicas(last, members...)
+	c.awaitReplicas(members...)
 	var delivered []string
 	for {
 		receive := mq.Receive{Queue: "q", Consumer: 1, Max: 10}
