@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"encoding/binary"
 	"flag"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/testing/testport"
+	"quorumlab/internal/wal"
 	"quorumlab/mq"
 	"quorumlab/mq/broker"
 	"quorumlab/node"
@@ -280,16 +282,24 @@ func (c *cluster) requireWhole(members ...node.ID) {
 	c.confirmed = nil
 }
 
-// awaitWitnesses waits until each of the given servers has stored the length of another server's log.
+// awaitWitnesses waits until each of the given servers has stored the current length of another server's log.
+// Servers report their lengths periodically, so an earlier report may not exceed a backup's length.
 func (c *cluster) awaitWitnesses(id node.ID, witnesses ...node.ID) {
 	c.t.Helper()
+	length := max(1, c.counter(id, wal.EndName(c.protocol)))
 	for _, witness := range witnesses {
-		file := filepath.Join(c.dirOf(witness), fmt.Sprint(witness), fmt.Sprint(".seen-", id))
-		require.Eventually(c.t, func() bool {
-			_, err := os.Stat(file)
-			return err == nil
-		}, waitLimit, 10*time.Millisecond)
+		hasLength := func() bool { return c.counter(witness, fmt.Sprint("seen-", id)) >= length }
+		require.Eventually(c.t, hasLength, waitLimit, 10*time.Millisecond)
 	}
+}
+
+// counter returns the value in one of a server's counter files, or zero if the file has not been written.
+func (c *cluster) counter(id node.ID, name string) uint64 {
+	content, _ := os.ReadFile(filepath.Join(c.dirOf(id), fmt.Sprint(id), "."+name))
+	if len(content) < 8 {
+		return 0
+	}
+	return binary.LittleEndian.Uint64(content)
 }
 
 func (c *cluster) wipe(id node.ID) { require.NoError(c.t, os.RemoveAll(c.dirOf(id))) }
