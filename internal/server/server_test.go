@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -140,11 +141,13 @@ func (c *cluster) create(servers ...node.ID) {
 	}
 }
 
-// join adds a new server to the given surviving servers.
+// join adds a new server to the given surviving servers, and waits until all of them know the new
+// membership. A server that still has the joint configuration could reject the next join.
 func (c *cluster) join(id node.ID, survivors ...node.ID) {
 	c.t.Helper()
 	c.start(c.joinFlags(id, survivors...))
 	c.awaitReady(id)
+	c.awaitReplicas(append(slices.Sorted(slices.Values(survivors)), id)...)
 }
 
 func (c *cluster) awaitReady(id node.ID) {
