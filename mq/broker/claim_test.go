@@ -100,6 +100,7 @@ func TestClaimChecksEveryResponse(t *testing.T) {
 		"already a member":  {second: testimony{Members: []node.ID{1, 2, 5}, Join: own}, succeeds: true},
 		"removed server":    {second: testimony{Members: []node.ID{2, 3, 4}, AcceptsClaims: true}, err: "server 1 is no longer a member"},
 		"larger membership": {second: testimony{Members: []node.ID{1, 2, 3, 4}, AcceptsClaims: true}, err: "would remove servers [3 4]"},
+		"joint membership":  {second: testimony{Members: []node.ID{1, 2, 3, 1, 2, 4}, AcceptsClaims: true}, err: "repeat the command"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			listed := func() map[node.ID]string { return map[node.ID]string{1: "a", 2: "b"} }
