@@ -33,3 +33,20 @@ func (inv *Invariants) Invariants() []node.Invariant {
 		{Name: leaseAlone, Text: "No server is elected while another server holds a lease."},
 	}
 }
+
+// Skipped returns the names of the invariants that the checker does not enforce, because a server
+// that it has seen is configured so that they need not hold. A name may appear more than once.
+func (inv *Invariants) Skipped() (names []string) {
+	for _, h := range inv.servers {
+		if h.server == nil {
+			continue
+		}
+		if !h.server.config.CheckQuorum {
+			names = append(names, quorumHeard, sticks)
+		}
+		if h.server.config.Reads == ReadLease {
+			names = append(names, readsOwnRound)
+		}
+	}
+	return names
+}

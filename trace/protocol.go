@@ -54,7 +54,8 @@ type Cluster struct {
 	// Invariants lists the invariants that Called and Sent check, most important first.
 	Invariants []node.Invariant
 
-	tally *draft.Tally // set only for Synod
+	tally   *draft.Tally    // set only for Synod
+	skipped func() []string // returns the Invariants that the settings disable; may be nil
 }
 
 // Setting describes a protocol-specific argument of the cluster command.

@@ -100,7 +100,7 @@ type Action struct {
 // View returns the current state of the servers and all events that can happen next. After a find
 // command, the servers show the state that the answer is about, including any assumed disk contents.
 func (w *World) View() View {
-	v := View{Servers: []Server{}, Messages: []UnderWay{}, Timers: []Action{}, Actions: []Action{}, Invariants: append([]node.Invariant{}, w.cluster.Invariants...)}
+	v := View{Servers: []Server{}, Messages: []UnderWay{}, Timers: []Action{}, Actions: []Action{}, Invariants: w.checkedInvariants()}
 	v.Types, v.Legend = append([]string{}, w.types...), w.legend
 	v.Chosen = w.choices()
 	v.Runs = w.runs
@@ -286,4 +286,14 @@ func (w *World) clusterActions() []Action {
 	}
 	add("wait", "Wait 200 ms", "wait ms=200")
 	return all
+}
+
+// checkedInvariants returns the cluster's invariants, except those that its settings disable.
+func (w *World) checkedInvariants() []node.Invariant {
+	all := append([]node.Invariant{}, w.cluster.Invariants...)
+	if w.cluster.skipped == nil {
+		return all
+	}
+	skipped := w.cluster.skipped()
+	return slices.DeleteFunc(all, func(i node.Invariant) bool { return slices.Contains(skipped, i.Name) })
 }
