@@ -7,6 +7,7 @@ import (
 
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/linearizability"
+	"quorumlab/sim"
 )
 
 // checkExtent records how much of a run each checker accepted. A verdict names only one violation, and
@@ -115,6 +116,9 @@ func (r *Result) evades(name string) bool {
 	if name == termsInvariant {
 		return firstDataLoss(r) != runrecord.Throughout
 	}
+	if slices.Contains(diskInvariants, name) {
+		return firstDiskFault(r) != runrecord.Throughout
+	}
 	return bypassesInvariant(r.planned().Settings, name)
 }
 
@@ -127,6 +131,28 @@ func firstDataLoss(r *Result) time.Duration {
 	for _, h := range r.injected.hits {
 		if h.DataLostAt > 0 {
 			first = min(first, h.DataLostAt)
+		}
+	}
+	return first
+}
+
+// diskInvariants lists the built-in invariants that a disk violates by losing data. Their checkers see
+// a loss only when the server restarts, and excuse it while the server repairs its disk.
+var diskInvariants = []string{
+	"Committed Entries Are on a Majority", "Match Index Is What the Peer Stores", "Match Index Never Goes Down",
+	"Acceptance Stands", "Promise Never Goes Down",
+}
+
+// firstDiskFault returns the start of the first fault that wiped or corrupted a disk, or falsely reported
+// a sync. It returns runrecord.Throughout if there was no such fault.
+func firstDiskFault(r *Result) time.Duration {
+	first := runrecord.Throughout
+	for _, h := range r.injected.hits {
+		t := sim.TraitsOf(h.Fault)
+		losesData := t.Wipes || t.Damages || t.Lies
+		if losesData && len(h.Machines) > 0 {
+			start, _ := h.Fault.Window()
+			first = min(first, start)
 		}
 	}
 	return first

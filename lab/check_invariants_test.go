@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -265,5 +266,9 @@ func TestEvidenceOmitsEvadedInvariants(t *testing.T) {
 			}
 		}
 	}
-	assert.Equal(t, map[string]bool{termsInvariant: true, readsWaitInvariant: true, freshReadsInvariant: true}, evaded)
+	want := []string{
+		termsInvariant, readsWaitInvariant, freshReadsInvariant,
+		"Committed Entries Are on a Majority", "Match Index Is What the Peer Stores", "Match Index Never Goes Down",
+	}
+	assert.ElementsMatch(t, want, slices.Collect(maps.Keys(evaded)))
 }

@@ -46,6 +46,7 @@ const (
 	undated        = "A check of the whole run found a violation, but cannot tell when it began."
 	historyUnknown = "The check of the clients' history was skipped or incomplete."
 	lostTerm       = "A server has lost synced data, which may include its term."
+	lostData       = "A fault may have destroyed synced data, and the checkers cannot inspect the disks."
 	livenessDoubt  = "The run does not show whether the service recovers."
 )
 
@@ -70,6 +71,8 @@ func (c *checkReport) acceptedUntil(name string) (until time.Duration, doubt str
 		return 0, notRecorded
 	case name == termsInvariant && firstDataLoss(c.Result) < e.invariantsUntil:
 		return firstDataLoss(c.Result), lostTerm
+	case slices.Contains(diskInvariants, name) && firstDiskFault(c.Result) < e.invariantsUntil:
+		return firstDiskFault(c.Result), lostData
 	case !isOfHistory:
 		return e.invariantsUntil, stoppedEarly
 	case !e.isJudged:

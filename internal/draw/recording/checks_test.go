@@ -125,6 +125,9 @@ func checkTicks(t *testing.T, r *Run) {
 			if p.Name == "Terms Never Go Down" {
 				isBypassed = slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind == "wipe" && f.End <= at })
 			}
+			if slices.Contains(aboutDisks[result.Protocol.Name], p.Name) {
+				isBypassed = slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind == "wipe" && f.Start <= at })
+			}
 			if p.Name != "Linearizability" && p.Name != "Liveness" {
 				assert.Equal(t, at < stopsAt && !isBypassed, slices.Contains(ticks, p.Name), "%s at %v", p.Name, at)
 			}
