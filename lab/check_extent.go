@@ -7,6 +7,7 @@ import (
 
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/linearizability"
+	"quorumlab/node"
 	"quorumlab/sim"
 )
 
@@ -113,6 +114,11 @@ func (r *Result) addToHistory(class Class, text string, at time.Duration) {
 
 // evades reports whether the run may have violated the named invariant where its checker does not look.
 func (r *Result) evades(name string) bool {
+	// A run can pass although a checker returned early, with a violation that the scenario disregards.
+	wasInterrupted := r.Violation == "" && r.extent.isJudged && r.extent.invariantsUntil <= r.Length
+	if wasInterrupted && !r.isCheckedInHistory(name) {
+		return true
+	}
 	if name == termsInvariant {
 		return firstDataLoss(r) != runrecord.Throughout
 	}
@@ -120,6 +126,11 @@ func (r *Result) evades(name string) bool {
 		return firstDiskFault(r) != runrecord.Throughout
 	}
 	return bypassesInvariant(r.planned().Settings, name)
+}
+
+// isCheckedInHistory reports whether the named property is checked once, against the clients' history.
+func (r *Result) isCheckedInHistory(name string) bool {
+	return name == appliedOnce || slices.ContainsFunc(r.planned().historyInvariants(), func(i node.Invariant) bool { return i.Name == name })
 }
 
 // termsInvariant is checked only between restarts, because a crash may lose a term that was not yet synced.

@@ -63,7 +63,6 @@ func (c *checkReport) property(i node.Invariant) runrecord.Property {
 // acceptedUntil returns how much of the run the checker of a property accepted, and why it accepted no more.
 func (c *checkReport) acceptedUntil(name string) (until time.Duration, doubt string) {
 	e, p := &c.extent, c.planned()
-	isOfHistory := name == appliedOnce || slices.ContainsFunc(p.historyInvariants(), func(i node.Invariant) bool { return i.Name == name })
 	switch {
 	case bypassesInvariant(p.Settings, name):
 		return 0, fmt.Sprintf("With reads=%s, reads bypass the mechanism that some invariants check.", p.Settings.Reads)
@@ -73,7 +72,7 @@ func (c *checkReport) acceptedUntil(name string) (until time.Duration, doubt str
 		return firstDataLoss(c.Result), lostTerm
 	case slices.Contains(diskInvariants, name) && firstDiskFault(c.Result) < e.invariantsUntil:
 		return firstDiskFault(c.Result), lostData
-	case !isOfHistory:
+	case !c.isCheckedInHistory(name):
 		return e.invariantsUntil, stoppedEarly
 	case !e.isJudged:
 		return 0, stillRunning

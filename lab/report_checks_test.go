@@ -65,6 +65,7 @@ func TestChecksStopAtViolationThatIsSetAside(t *testing.T) {
 		assert.NotContains(t, heldAt(checks, restart), "Log Matching", name)
 		assert.Equal(t, name == "WantViolation", len(checks.Violations) > 0, name)
 		assert.False(t, checks.Stopped, name)
+		assert.NotContains(t, r.Evidence().Invariants, "Log Matching", name)
 	}
 }
 
