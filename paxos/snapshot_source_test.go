@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/node"
+	"quorumlab/rsm"
 )
 
 // timeOutRequest ends any catch-up request and its retry, without advancing the clock.
@@ -28,6 +29,7 @@ func TestSourceTimeoutDoublesUpToItsLimit(t *testing.T) {
 	l := boot(t, 1, 3)
 	require.True(t, l.offer(2, 20))
 	require.True(t, l.offer(3, 30), "the first change of source needs no additional wait")
+	l.receive(2, SnapshotChunk{At: 20, Offset: 4, Data: []byte("late"), Total: 100})
 
 	next := node.ID(2)
 	for _, timeouts := range []time.Duration{2, 4, 8, 16, 32, 64, 100, 100} {
@@ -44,6 +46,7 @@ func TestOnlySourceIsAskedUntilItTimesOut(t *testing.T) {
 	l := boot(t, 1, 3)
 	l.offer(2, 20)
 	l.offer(3, 30)
+	l.receive(2, SnapshotChunk{At: 20, Offset: 4, Data: []byte("late"), Total: 100})
 	ask := func(ahead node.ID) {
 		l.timeOutRequest()
 		l.sent = nil
@@ -62,6 +65,25 @@ func TestOnlySourceIsAskedUntilItTimesOut(t *testing.T) {
 	l.clock += l.config.LeaderTimeoutMax
 	ask(2)
 	l.expect("2 SnapshotRequest(at 30 from 8)")
+}
+
+func TestCrashedSourcesLimitSourceTimeout(t *testing.T) {
+	l := boot(t, 1, 3)
+	for i := range 10 {
+		next := node.ID(2 + i%2)
+		require.True(t, l.offer(next, Slot(10*next)))
+		l.clock += maxFastSourceTimeouts * l.config.LeaderTimeoutMax
+	}
+}
+
+func TestLeaderPromptsRetryWithFastSource(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.offer(2, 20)
+	l.offer(3, 30)
+	l.timeOutRequest()
+	l.sent = nil
+	l.receive(2, Known{Chosen: 30})
+	l.expect("3 SnapshotRequest(at 30 from 4)")
 }
 
 // The source may have restarted, in which case it has only its newest snapshot.
@@ -93,4 +115,81 @@ func TestCompleteCopyResetsSourceTimeout(t *testing.T) {
 
 	require.True(t, l.offer(2, 20))
 	require.True(t, l.offer(3, 30))
+}
+
+// A promise shows that the proposer is behind, while it waits for the source of a partial copy.
+func TestRemovedProposerDoesNotLeadWhileItWaitsForSource(t *testing.T) {
+	l := boot(t, 1, 5)
+	l.receive(2, CatchUp{First: 1, Requests: []rsm.Request{membershipRequest(1, []node.ID{2, 3})}, Chosen: 1})
+	l.offer(2, 2000)
+	l.offer(3, 3000)
+	l.timeOutRequest()
+	l.expire(LeaderTimer)
+	require.Equal(t, preparing, l.server.role)
+	ballot := l.server.ballot
+	l.receive(2, Promise{Ballot: ballot, Chosen: 3000})
+	l.receive(4, Promise{Ballot: ballot, Chosen: 1})
+	l.receive(5, Promise{Ballot: ballot, Chosen: 1})
+	_, leads := l.server.Leads()
+	require.False(t, leads)
+}
+
+// Snapshots of the same slot can differ in size.
+func TestSourceTimeoutAppliesToSnapshotOfAnotherSize(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.offer(2, 20)
+	l.timeOutRequest()
+	l.receive(3, SnapshotChunk{At: 20, Data: []byte("head"), Total: 101})
+	l.offer(2, 20)
+	require.Equal(t, 101, l.server.incoming.total)
+}
+
+func TestSlowSourceIsRetriedOnlyOccasionally(t *testing.T) {
+	l := boot(t, 1, 3)
+	l.offer(2, 20)
+	l.offer(3, 30)
+	l.receive(2, SnapshotChunk{At: 20, Offset: 4, Data: []byte("late"), Total: 100})
+	for _, next := range []node.ID{2, 3, 2, 3} { // until the timeout exceeds the interval between retries
+		l.clock += time.Hour
+		require.True(t, l.offer(next, Slot(10*next)))
+	}
+	l.timeOutRequest()
+	l.sent = nil
+
+	l.clock += slowRetryTimeouts*l.config.LeaderTimeoutMax - 1
+	l.receive(2, Known{Chosen: 30})
+	l.expect()
+	l.clock++
+	l.receive(2, Known{Chosen: 30})
+	l.expect("3 SnapshotRequest(at 30 from 4)")
+}
+
+// An outgoing snapshot occupies memory or disk space, so the source releases it sooner if the receiver
+// should have all of it.
+func TestSourceRetainsUndeliveredSnapshotLonger(t *testing.T) {
+	for name, test := range map[string]struct {
+		secondChunkAfter time.Duration // zero if the receiver never requests the second and last chunk
+		timeouts         time.Duration
+	}{
+		"unfinished": {0, maxSourceTimeouts},
+		"fast link":  {time.Millisecond, handedTimeouts},
+		"slow link":  {time.Second, maxSourceTimeouts},
+	} {
+		l := boot(t, 1, 3)
+		whole := snapshotOf(t, l.config, requests(1, 2, 3))
+		l.receive(2, whole)
+		l.server.config.SnapshotChunkBytes = whole.Total - 1
+		l.receive(3, CatchUpRequest{First: 1})
+		if test.secondChunkAfter > 0 {
+			l.clock += test.secondChunkAfter
+			l.receive(3, SnapshotRequest{First: 1, At: whole.At, Offset: whole.Total - 1})
+		}
+
+		l.clock += test.timeouts * l.config.LeaderTimeoutMax
+		l.server.forgetHanded()
+		require.Len(t, l.server.handed, 1, name)
+		l.clock++
+		l.server.forgetHanded()
+		require.Empty(t, l.server.handed, name)
+	}
 }
