@@ -123,6 +123,7 @@ func TestRemovedProposerDoesNotLeadWhileItWaitsForSource(t *testing.T) {
 	l.receive(2, CatchUp{First: 1, Requests: []rsm.Request{membershipRequest(1, []node.ID{2, 3})}, Chosen: 1})
 	l.offer(2, 2000)
 	l.offer(3, 3000)
+	l.receive(2, SnapshotChunk{At: 2000, Offset: 4, Data: []byte("late"), Total: 100}) // so that retries are rare
 	l.timeOutRequest()
 	l.expire(LeaderTimer)
 	require.Equal(t, preparing, l.server.role)
