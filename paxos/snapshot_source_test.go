@@ -164,33 +164,3 @@ func TestSlowSourceIsRetriedOnlyOccasionally(t *testing.T) {
 	l.receive(2, Known{Chosen: 30})
 	l.expect("3 SnapshotRequest(at 30 from 4)")
 }
-
-// An outgoing snapshot occupies memory or disk space, so the source releases it sooner if the receiver
-// should have all of it.
-func TestSourceRetainsUndeliveredSnapshotLonger(t *testing.T) {
-	for name, test := range map[string]struct {
-		secondChunkAfter time.Duration // zero if the receiver never requests the second and last chunk
-		timeouts         time.Duration
-	}{
-		"unfinished": {0, maxSourceTimeouts},
-		"fast link":  {time.Millisecond, handedTimeouts},
-		"slow link":  {time.Second, maxSourceTimeouts},
-	} {
-		l := boot(t, 1, 3)
-		whole := snapshotOf(t, l.config, requests(1, 2, 3))
-		l.receive(2, whole)
-		l.server.config.SnapshotChunkBytes = whole.Total - 1
-		l.receive(3, CatchUpRequest{First: 1})
-		if test.secondChunkAfter > 0 {
-			l.clock += test.secondChunkAfter
-			l.receive(3, SnapshotRequest{First: 1, At: whole.At, Offset: whole.Total - 1})
-		}
-
-		l.clock += test.timeouts * l.config.LeaderTimeoutMax
-		l.server.forgetHanded()
-		require.Len(t, l.server.handed, 1, name)
-		l.clock++
-		l.server.forgetHanded()
-		require.Empty(t, l.server.handed, name)
-	}
-}

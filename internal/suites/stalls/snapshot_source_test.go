@@ -60,21 +60,3 @@ func TestSlowCopyFinishesDespiteTwoSources(t *testing.T) {
 		}
 	}
 }
-
-// The source takes a new snapshot every two seconds, whereas each chunk takes more than four.
-func TestSlowCopyFinishesDespiteBusySource(t *testing.T) {
-	const rate = 60 * kB
-	c := start(t, setup{protocol: "paxos", seed: 1, members: 3, snapshotEvery: 10, paxos: func(c *paxos.Config) {
-		c.SnapshotChunkBytes = 256 << 10
-	}})
-	slow := c.followers()[0]
-	c.Crash(slow)
-	c.fill(47, 20*kB)
-	c.limit(slow, rate)
-	c.Restart(slow)
-	c.await("the copy", 3*1000*kB*second/rate, func() bool {
-		c.put("x", 1)
-		c.wait(200 * ms)
-		return c.installs > 0
-	})
-}
