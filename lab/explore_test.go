@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -131,6 +132,29 @@ func TestExplorationPassesCorrectServers(t *testing.T) {
 		}, 20)
 		assert.Nil(t, found)
 		assert.True(t, strings.HasPrefix(tried, "all schedules up to depth 1 (") && strings.HasSuffix(tried, " random schedules of up to 20 steps"), tried)
+	}
+}
+
+// An exploration and a run must agree on which of the protocol's invariants they checked.
+func TestExplorationOmitsDisabledInvariants(t *testing.T) {
+	for _, builtIn := range []Protocol{Raft, Paxos} {
+		for _, fixed := range []Settings{{}, {NoCheckQuorum: true, NoPreVote: true}, {Reads: ReadLease}} {
+			p := builtIn
+			p.Server = func(servers []node.ID, machine func() rsm.StateMachine, _ Settings) node.Factory {
+				return builtIn.Server(servers, machine, fixed)
+			}
+			s := Scenario{Protocols: []Protocol{p}, tally: new(explorationTally)}
+			found, _ := exploreOne(t, s, 1)
+			require.Nil(t, found, p.Name)
+			explored := s.exploredEvidence(p).Invariants
+			disablesSome := fixed.NoCheckQuorum || fixed.Reads == ReadLease
+			assert.Equal(t, disablesSome, len(explored) < len(p.invariantNames()), p.Name)
+
+			ran := Run(Scenario{Duration: time.Second, Clients: []Load{{Rate: 20}}}, p, 1).Evidence().Invariants
+			for _, name := range p.invariantNames() {
+				assert.Equal(t, slices.Contains(ran, name), slices.Contains(explored, name), "%s: %s", p.Name, name)
+			}
+		}
 	}
 }
 
