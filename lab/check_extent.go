@@ -18,6 +18,9 @@ type checkExtent struct {
 	// invariantsUntil is the time before which every handler call passed all the invariants.
 	invariantsUntil time.Duration
 	stopped         bool // whether a violation ended the run
+	// reorderedAt is the time at which two replicas of a leaderless protocol first applied commands in
+	// different orders, or nil if they never did.
+	reorderedAt *time.Duration
 
 	isJudged        bool // whether the run has finished, and its history was offered to the checkers
 	historyAccepted bool // whether the history is linearizable, or satisfies all of a driver's guarantees
@@ -125,6 +128,9 @@ func (r *Result) evades(name string) bool {
 	if slices.Contains(diskInvariants, name) {
 		return firstDiskFault(r) != runrecord.Throughout
 	}
+	if slices.Contains(orderInvariants, name) {
+		return firstReordering(r) != runrecord.Throughout
+	}
 	return bypassesInvariant(r.planned().Settings, name)
 }
 
@@ -167,4 +173,17 @@ func firstDiskFault(r *Result) time.Duration {
 		}
 	}
 	return first
+}
+
+// orderInvariants lists the invariants that are checked only while all replicas apply commands in the
+// same order.
+var orderInvariants = []string{StateEquality, RightAnswer}
+
+// firstReordering returns when the checker of the orderInvariants stopped, or runrecord.Throughout if the
+// replicas kept to one order.
+func firstReordering(r *Result) time.Duration {
+	if r.extent.reorderedAt == nil {
+		return runrecord.Throughout
+	}
+	return *r.extent.reorderedAt
 }

@@ -47,6 +47,7 @@ const (
 	historyUnknown = "The check of the clients' history was skipped or incomplete."
 	lostTerm       = "A server has lost synced data, which may include its term."
 	lostData       = "A fault may have destroyed synced data, and the checkers cannot inspect the disks."
+	lostOrder      = "This check stops when replicas apply commands in different orders."
 	livenessDoubt  = "The run does not show whether the service recovers."
 )
 
@@ -72,6 +73,8 @@ func (c *checkReport) acceptedUntil(name string) (until time.Duration, doubt str
 		return firstDataLoss(c.Result), lostTerm
 	case slices.Contains(diskInvariants, name) && firstDiskFault(c.Result) < e.invariantsUntil:
 		return firstDiskFault(c.Result), lostData
+	case slices.Contains(orderInvariants, name) && firstReordering(c.Result) < e.invariantsUntil:
+		return firstReordering(c.Result), lostOrder
 	case !c.isCheckedInHistory(name):
 		return e.invariantsUntil, stoppedEarly
 	case !e.isJudged:
