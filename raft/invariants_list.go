@@ -5,7 +5,7 @@ import "quorumlab/node"
 // Invariants implements node.InvariantLister. The five properties of Figure 3 come first.
 func (inv *Invariants) Invariants() []node.Invariant {
 	return []node.Invariant{
-		{Name: electionSafety, Text: "At most one leader is elected in a term."},
+		{Name: electionSafety, Text: "At most one leader is elected in a term, and no server loses or changes its vote in that term."},
 		{Name: leaderAppendOnly, Text: "A leader never overwrites or deletes entries in its log; it only appends."},
 		{Name: logMatching, Text: "If two logs contain an entry with the same index and term, they are identical up to that entry."},
 		{Name: leaderCompleteness, Text: "A committed entry is in the logs of all later leaders."},
@@ -25,7 +25,7 @@ func (inv *Invariants) Invariants() []node.Invariant {
 		{Name: configurationInLog, Text: "A server uses the latest configuration in its log."},
 		{Name: configurationChange, Text: "The membership changes one step at a time."},
 		{Name: newMembersRespond, Text: "Unless LearningRounds is zero, a leader proposes a new member only after that server has responded."},
-		{Name: snapshotSafety, Text: "A snapshot contains the result of applying the committed entries."},
+		{Name: snapshotSafety, Text: "A snapshot covers exactly the committed entries up to its index, and in-memory snapshots at that index are equal."},
 		{Name: snapshotDurable, Text: "A snapshot replaces log entries only once it is durable."},
 		{Name: repairedTruly, Text: "A repaired server has recovered every committed entry that it had acknowledged."},
 		{Name: readsOwnRound, Text: "A read waits until a majority has confirmed the leader after the read arrived."},
