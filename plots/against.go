@@ -9,6 +9,7 @@ import (
 // Against returns a chart with the values of c on its y axis and the values of other on its x axis, such
 // as latency against throughput. It pairs the curves by name, and their points by X. The intervals and
 // lower bounds of other become [Curve.XBand], and bars become points that are labelled with their rows.
+// If other has multiple curves with one name, c must have the same number, which are paired in order.
 //
 // The result omits whatever belongs only to the old x axis: faults, leader changes, layers, and any label
 // that is not at a point. A footnote names each curve that loses points because they have no partner.
@@ -18,10 +19,10 @@ func (c Chart) Against(other Chart) Chart {
 		Heading: c.Heading, Key: c.Key, CutPeaks: c.CutPeaks, Notes: slices.Concat(c.Notes, other.Notes),
 		X: Axis{Label: other.Y.Label, Log: other.Y.Log}, Y: c.Y,
 	}
-	for _, curve := range c.Curves {
-		partner := slices.IndexFunc(other.Curves, func(o Curve) bool { return o.Name == curve.Name })
-		if partner < 0 {
-			result.Notes = append(result.Notes, fmt.Sprintf("“%s” is omitted, because the x axis has no curve with that name.", curve.Name))
+	for i, curve := range c.Curves {
+		partner, whyNone := partnerOf(c.Curves, i, other.Curves)
+		if whyNone != "" {
+			result.Notes = append(result.Notes, fmt.Sprintf("“%s” is omitted, because %s.", curve.Name, whyNone))
 			continue
 		}
 		if c.hasBars() {
@@ -30,9 +31,29 @@ func (c Chart) Against(other Chart) Chart {
 		if c.hasBars() || len(c.X.Names) > 0 {
 			curve.labelRows(c.X)
 		}
-		result.Curves = append(result.Curves, curve.against(other.Curves[partner]))
+		result.Curves = append(result.Curves, curve.against(partner))
 	}
 	return result
+}
+
+// partnerOf returns the candidate that supplies the x values for curves[i], or the reason why there is none.
+func partnerOf(curves []Curve, i int, candidates []Curve) (partner Curve, whyNone string) {
+	name := curves[i].Name
+	candidates = curvesNamed(candidates, name)
+	switch len(candidates) {
+	case 0:
+		return Curve{}, "the x axis has no curve with that name"
+	case 1:
+		return candidates[0], ""
+	case len(curvesNamed(curves, name)):
+		earlier := curvesNamed(curves[:i], name)
+		return candidates[len(earlier)], ""
+	}
+	return Curve{}, "the two axes have different numbers of curves with that name"
+}
+
+func curvesNamed(curves []Curve, name string) []Curve {
+	return slices.DeleteFunc(slices.Clone(curves), func(c Curve) bool { return c.Name != name })
 }
 
 // labelRows labels each point with its name on the given axis.
