@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"maps"
 	"math"
 	"math/rand/v2"
 	"runtime"
@@ -156,6 +157,31 @@ func TestExplorationOmitsDisabledInvariants(t *testing.T) {
 			}
 		}
 	}
+}
+
+// Test passes its whole scenario to the exploration, whose summary must not appear to cover every setting.
+func TestExplorationListsUnusedSettings(t *testing.T) {
+	for _, c := range []struct {
+		set  map[string]string
+		want string
+	}{
+		{nil, ""},
+		{map[string]string{"servers": "5", "crash": "off"}, ""},
+		{map[string]string{"check-quorum": "off", "crash": "off"}, "check-quorum"},
+		{map[string]string{"noPreVote": "true", "reads": "log"}, "noPreVote, reads"},
+	} {
+		s, err := Scenario{Set: c.set, tally: new(explorationTally)}.completed()
+		require.NoError(t, err)
+		var want []string
+		if c.want != "" {
+			want = []string{"The exploration did not use these settings: " + c.want + "."}
+		}
+		assert.Equal(t, want, slices.Sorted(maps.Keys(s.exploredEvidence(Raft).Notes)), c.set)
+	}
+}
+
+func TestExplorationRejectsSettingsField(t *testing.T) {
+	assert.ErrorContains(t, Scenario{Settings: Settings{NoCheckQuorum: true}}.validateExplored(), "in the protocol's Server function")
 }
 
 func TestUnsupportedScenariosAreNotExplored(t *testing.T) {
