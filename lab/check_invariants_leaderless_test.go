@@ -58,6 +58,9 @@ func TestReorderingEndsClaimsAboutReplicas(t *testing.T) {
 		assert.Greater(t, heldUntil(t, ordered, name), ordered.Length, name)
 		assert.Contains(t, ordered.Evidence().Invariants, name)
 	}
+	const note = "The Reference was not used after replicas applied commands in different orders."
+	assert.Contains(t, reordered.Evidence().Notes, note)
+	assert.NotContains(t, ordered.Evidence().Notes, note)
 }
 
 // heldUntil returns the time at which the player stops showing a tick for the named property.

@@ -9,10 +9,13 @@ import (
 // Against returns a chart with the values of c on its y axis and the values of other on its x axis, such
 // as latency against throughput. It pairs the curves by name, and their points by X. The intervals and
 // lower bounds of other become [Curve.XBand], and bars become points that are labelled with their rows.
-// If other has multiple curves with one name, c must have the same number, which are paired in order.
+//
+// If other has a single curve with a name, every curve of c with that name is paired with it. If other has
+// more, they are paired in order, provided that c has the same number.
 //
 // The result omits whatever belongs only to the old x axis: faults, leader changes, layers, and any label
-// that is not at a point. A footnote names each curve that loses points because they have no partner.
+// that is not at a point. It also omits curves and points without a partner, and a footnote names each
+// affected curve of c.
 func (c Chart) Against(other Chart) Chart {
 	c = c.clone()
 	result := Chart{
