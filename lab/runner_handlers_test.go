@@ -24,8 +24,7 @@ type handlerBug struct {
 	want     string // a regular expression for the report
 }
 
-// handlerBugSeeds is the number of seeds that must reveal each bug. One is too few for a row that only
-// some messages share, because the later messages of a seed may all use other rows.
+// handlerBugSeeds is the number of seeds that must each reveal every bug.
 const handlerBugSeeds = 2
 
 var handlerBugs = map[string]handlerBug{
@@ -43,6 +42,8 @@ var handlerBugs = map[string]handlerBug{
 	"breaker drops checked orders":   {breakerWith(countsEffect("charge", 1, 1)), `is not parked, and is missing the effect "charge"`},
 	"customer's row is overwritten":  {listsByCustomer, `never produced it`},
 	"hidden by a crash point":        {withOwnCrashPoint, `produced it 2 times`},
+	"check hidden by a crash point":  {checksOwnCrashPoint, `produced it 2 times`},
+	"dead letter has another key":    {chargesDeadLetterAgain, `produced it 2 times`},
 }
 
 func tryChargeOnce(j *Job, key string) error {
@@ -266,20 +267,35 @@ func withOwnCrashPoint(isFixed bool) Scenario {
 	return s
 }
 
+// checksOwnCrashPoint is like withOwnCrashPoint, but only a Check counts the charges.
+func checksOwnCrashPoint(isFixed bool) Scenario {
+	s := withOwnCrashPoint(isFixed)
+	s.Expect[len(s.Expect)-1] = countsEffect("charge", 0, 1)
+	return s
+}
+
+func chargesDeadLetterAgain(isFixed bool) Scenario {
+	return withDeadLetters(chargeOnce, func(j *Job) {
+		key := j.Text
+		if !isFixed {
+			key += "/manual"
+		}
+		j.EffectOnce("charge", key)
+		j.Acknowledge()
+	}).scenario()
+}
+
 func TestAutomaticFaultsSeparateBugsFromCorrections(t *testing.T) {
 	testflags.OnlySlow(t)
 	for name, bug := range handlerBugs {
 		t.Run(name, func(t *testing.T) {
 			require.Equal(t, linearizability.VerdictOK, Run(bug.scenario(false), Raft, 1).Verdict, "without automatic faults")
-			var reports string
 			for seed := uint64(1); seed <= handlerBugSeeds; seed++ {
-				if wrong := new(handlerWatch).simulateSeed(bug.scenario(false), Raft, seed, nil); wrong.Violation != "" {
-					reports += wrong.Violation + wrong.Account()
-				}
+				wrong := new(handlerWatch).simulateSeed(bug.scenario(false), Raft, seed, nil)
+				assert.Regexp(t, bug.want, wrong.Violation+wrong.Account(), "seed %d", seed)
 				fixed := new(handlerWatch).simulateSeed(bug.scenario(true), Raft, seed, nil)
 				assert.Equal(t, linearizability.VerdictOK, fixed.Verdict, "%s %v", fixed.Violation, fixed.Err)
 			}
-			assert.Regexp(t, bug.want, reports)
 		})
 	}
 }

@@ -55,24 +55,14 @@ type Evidence struct {
 	// NoAutomaticFaults reports whether the scenario disabled the faults that a test injects into consumer
 	// handlers.
 	NoAutomaticFaults bool `json:"noAutomaticFaults,omitempty"`
+	// Searches counts the runs by how many automatic faults they had. It is zero unless the test chose
+	// some runs for those faults.
+	Searches Searches `json:"searches,omitzero"`
+	// IdleHandlers maps each message about a consumer handler that never ran to the number of runs to which
+	// it applies. Many handlers run only after a fault, so a message matters only if it applies to all runs.
+	IdleHandlers map[string]int `json:"idleHandlers,omitempty"`
 	// GiveUp is one example of a failing message that the consumer handlers gave up on.
 	GiveUp GiveUp `json:"giveUp,omitzero"`
-}
-
-// GiveUp describes why a failing message was allowed to leave its queue without its side effect. The
-// details vary between runs, so a test reports only one example.
-type GiveUp struct {
-	Note string `json:"note"`
-}
-
-// Add replaces g if other has a shorter note. The result does not depend on the order of the calls.
-func (g *GiveUp) Add(other GiveUp) {
-	isBetter := cmp.Or(cmp.Compare(len(other.Note), len(g.Note)), cmp.Compare(other.Note, g.Note)) < 0
-	switch {
-	case other.Note == "":
-	case g.Note == "", isBetter:
-		*g = other
-	}
 }
 
 // Operations counts client operations. A rejected operation does not count as answered.
@@ -169,6 +159,8 @@ func (e *Evidence) Add(other Evidence) {
 	e.Notes = addCounts(e.Notes, other.Notes)
 	e.Ignored = addCounts(e.Ignored, other.Ignored)
 	e.NoAutomaticFaults = e.NoAutomaticFaults || other.NoAutomaticFaults
+	e.Searches.Add(other.Searches)
+	e.IdleHandlers = addCounts(e.IdleHandlers, other.IdleHandlers)
 	e.GiveUp.Add(other.GiveUp)
 }
 

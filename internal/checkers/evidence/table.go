@@ -213,12 +213,13 @@ func Report(passed []Passed, unit string) string {
 	} else if len(passed) > 1 {
 		lines = []string{compare(all, unit)}
 	}
-	var giveUp GiveUp // concerns the handlers, which all protocols share
+	var shared Evidence
 	for _, p := range passed {
+		shared.Searches.Add(p.Searches)
+		shared.GiveUp.Add(p.GiveUp)
 		for _, note := range p.Judgement.Notes {
 			switch {
-			case note == p.GiveUp.Note:
-				giveUp.Add(p.GiveUp)
+			case slices.Contains(p.notesOnHandlers(), note):
 			case len(passed) > 1:
 				lines = append(lines, hanging(p.Protocol+": note: "+note)...)
 			default:
@@ -226,8 +227,8 @@ func Report(passed []Passed, unit string) string {
 			}
 		}
 	}
-	if giveUp.Note != "" {
-		lines = append(lines, hanging("note: "+giveUp.Note)...)
+	for _, note := range shared.notesOnHandlers() {
+		lines = append(lines, hanging("note: "+note)...)
 	}
 	return strings.Join(lines, "\n")
 }

@@ -18,7 +18,6 @@ func TestShop(t *testing.T) {
 		lab.Producer{Queue: "orders", Rate: 2},       // C1
 		lab.Consumer{Queue: "orders"}.Handle(charge), // C2
 	)
-	scenario.Seeds = 1
 	scenario.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	lab.Test(t, scenario)
 }
@@ -36,7 +35,6 @@ func TestRace(t *testing.T) {
 	scenario := lab.Queues{"orders": {Lease: time.Second}}.Scenario(
 		lab.Producer{Queue: "orders", Rate: 2}, consumer, consumer,
 	)
-	scenario.Seeds = 1
 	scenario.Expect = []lab.Expectation{lab.AtMostOnce("orders", "charge")}
 	lab.Test(t, scenario)
 }
