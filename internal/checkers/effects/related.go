@@ -30,16 +30,11 @@ func chronologically(a, b Step) int {
 // usesAny reports whether the step uses one of the keys. The empty string is a valid key.
 func (s Step) usesAny(keys map[string]bool) bool { return s.Access != NoAccess && keys[s.Key] }
 
-// relatedSteps returns the steps of other messages, up to lastOrder, that help to explain the given
-// steps of a message: the injected faults, and the steps of the jobs that used the same keys.
-func (j Journal) relatedSteps(message string, own []Step, lastOrder int) (related []Step) {
+// stepsOfOthers returns the steps of other messages up to lastOrder, in chronological order.
+func (j Journal) stepsOfOthers(message string, own []Step, lastOrder int) []Step {
 	isOwn := make(map[int]bool)
-	keys := make(map[string]bool)
 	for _, s := range own {
 		isOwn[s.Order] = true
-		if s.Access != NoAccess {
-			keys[s.Key] = true
-		}
 	}
 	var others []Step
 	for other, life := range j {
@@ -52,10 +47,21 @@ func (j Journal) relatedSteps(message string, own []Step, lastOrder int) (relate
 	// Job.For in lab/queue adds a step to two timelines, and marks one copy as routine. We keep the
 	// other copy.
 	slices.SortFunc(others, func(a, b Step) int { return cmp.Or(chronologically(a, b), cmp.Compare(b.Kind, a.Kind)) })
-	others = slices.CompactFunc(others, func(a, b Step) bool { return a.Order == b.Order })
+	return slices.CompactFunc(others, func(a, b Step) bool { return a.Order == b.Order })
+}
+
+// relatedSteps returns the steps of other messages that help to explain a message's steps: the injected
+// faults, and the steps of the jobs that used the same keys. See decisiveWrites for untilEnd.
+func relatedSteps(own, others []Step, untilEnd bool) (related []Step) {
+	keys := make(map[string]bool)
+	for _, s := range own {
+		if s.Access != NoAccess {
+			keys[s.Key] = true
+		}
+	}
 	relations := relate(own, others, keys)
 	chosen := closestJobs(relations, own, others)
-	writes := decisiveWrites(own, others, lastOrder == math.MaxInt)
+	writes := decisiveWrites(own, others, untilEnd)
 	injected := 0
 	for _, s := range slices.Backward(others) {
 		switch {
@@ -143,7 +149,7 @@ func decisiveWrites(own, others []Step, untilEnd bool) (orders []int) {
 			orders = append(orders, a.Order)
 		}
 	}
-	return orders[max(0, len(orders)-maxWrites):]
+	return lastOf(orders, maxWrites)
 }
 
 // access is a step that uses a key, together with the previous write of that key.
@@ -214,7 +220,7 @@ func (j Journal) RelatedJobs(message string, until time.Duration) (jobs []Relate
 	if later := slices.IndexFunc(own, func(s Step) bool { return s.At > until }); later > 0 {
 		own, lastOrder = own[:later], own[later-1].Order
 	}
-	related := j.relatedSteps(message, own, lastOrder)
+	related := relatedSteps(own, j.stepsOfOthers(message, own, lastOrder), lastOrder == math.MaxInt)
 	slices.SortFunc(related, chronologically)
 	keys := make(map[string]bool)
 	for _, s := range related {

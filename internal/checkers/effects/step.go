@@ -23,6 +23,8 @@ type Step struct {
 	// Key identifies the database key or idempotency key that the step used, if Access is set.
 	Key    string
 	Access Access
+
+	value string // the row's new value, if the step writes to the database
 }
 
 // Kind classifies a timeline entry, and determines whether the entry is kept when a long timeline
@@ -65,8 +67,13 @@ type Job struct {
 	Superseded bool
 }
 
-// Add appends a step to the message's timeline.
-func (l *Life) Add(s Step) { l.steps = append(l.steps, s) }
+// Add appends a step to the message's timeline. A database write must first be passed to [Life.RecordWrite].
+func (l *Life) Add(s Step) {
+	if s.Access.Writes() {
+		s.value = l.Rows[s.Key]
+	}
+	l.steps = append(l.steps, s)
+}
 
 func (s Step) isFault() bool { return s.Kind == Fault || s.Kind == Injected }
 
