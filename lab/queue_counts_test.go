@@ -98,6 +98,9 @@ func TestEqualTextsAreSeparateMessages(t *testing.T) {
 				for i := range record.Messages {
 					record.Messages[i].Value = ""
 				}
+				for i, w := range record.Worked {
+					record.Worked[i] = mqjudge.Work{Machine: w.Machine, Queue: w.Queue, Began: w.Began, Ended: w.Ended}
+				}
 				return record
 			}
 			distinct, equal := play(func(i int) string { return fmt.Sprint(i) }), play(func(int) string { return "x" })

@@ -24,6 +24,7 @@ type Movement struct {
 	Queue   string        // empty for FateUnrouted
 	Options QueueOptions  // the queue's options
 	Body    string
+	Message uint64 // number of the message that left the queue, as in [Lease]
 
 	Exchange, Key string // where the message was published; set for FateStored and FateUnrouted
 	Reason        Reason // set for FateGivenUp
@@ -58,7 +59,7 @@ func (m *Machine) reportPublish(c *Publish, targets []target) {
 // reportGivenUp reports a message that is about to be dead-lettered or discarded.
 func (m *Machine) reportGivenUp(q *queue, msg *message, reason Reason, deadLettered bool) {
 	if m.observe != nil {
-		m.report(q, FateGivenUp, Movement{Body: string(msg.body().Bytes()), Reason: reason, DeadLettered: deadLettered})
+		m.report(q, FateGivenUp, Movement{Body: string(msg.body().Bytes()), Message: msg.pos, Reason: reason, DeadLettered: deadLettered})
 	}
 }
 
@@ -69,7 +70,7 @@ func (m *Machine) reportPurge(q *queue) {
 	}
 	m.Peek(q.name, func(p Peeked) bool {
 		if !p.Leased {
-			m.report(q, FatePurged, Movement{Body: string(p.Body)})
+			m.report(q, FatePurged, Movement{Body: string(p.Body), Message: p.Message})
 		}
 		return true
 	})
@@ -81,7 +82,7 @@ func (m *Machine) reportDeletion(q *queue, explicit bool) {
 		return
 	}
 	m.Peek(q.name, func(p Peeked) bool {
-		m.report(q, FateDeleted, Movement{Body: string(p.Body), Explicit: explicit})
+		m.report(q, FateDeleted, Movement{Body: string(p.Body), Message: p.Message, Explicit: explicit})
 		return true
 	})
 	m.report(q, FateQueueDeleted, Movement{Explicit: explicit})

@@ -101,6 +101,7 @@ func (ev *Evidence) publish(a *Asked, c mq.Publish, stored map[attemptKey]*enque
 				interval: a.interval(), machine: a.Machine, queue: target, value: historyValue(body), position: i,
 				number: c.Number, outcome: a.outcomeOf(err),
 				exchange: c.Exchange, key: c.Key, copies: copies, ttl: c.TTL, priority: c.Priority,
+				foundFull: a.refusedWith(mq.ErrQueueFull),
 			}
 			key := ev.attemptKey(c, c.Number, target, e.value)
 			if !isLog {
@@ -265,10 +266,10 @@ func (ev *Evidence) rebind(a *Asked, b mq.Bind, bound bool, err error) {
 	}
 }
 
-func (ev *Evidence) fetch(a *Asked, c mq.Fetch) {
+func (ev *Evidence) fetch(a *Asked, c mq.Fetch, group string) {
 	f, err := c.Result(a.Answer)
 	if a.End == 0 || a.Refused || err != nil {
 		return
 	}
-	ev.fetches = append(ev.fetches, fetched{a.interval(), a.Machine, c.Log, c.Partition, c.Offset, f, a.push})
+	ev.fetches = append(ev.fetches, fetched{a.interval(), a.Machine, c.Log, c.Partition, c.Offset, f, a.push, group})
 }

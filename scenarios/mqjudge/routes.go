@@ -13,10 +13,7 @@ import (
 // enqueue fails if its queue was definitely not bound, and has an unknown outcome if the binding
 // may or may not have existed and the response does not show which.
 func (ev *Evidence) route() {
-	all := slices.Clone(ev.enqueues)
-	for _, s := range ev.sends {
-		all = append(all, &s.enqueue)
-	}
+	all := slices.Collect(ev.stores())
 	first := endOfTime // call time of the first publish
 	for _, e := range all {
 		first = min(first, e.call)
@@ -40,14 +37,14 @@ func (ev *Evidence) reconsider(e *enqueue) {
 	}
 	switch is, isNot := ev.bound(e); {
 	case isNot:
-		e.outcome = linearizability.OutcomeFailed
+		e.outcome, e.isUnbound = linearizability.OutcomeFailed, true
 	case !is:
 		switch minCopies, maxCopies := ev.copyBounds(e); {
 		case e.copies == maxCopies: // every possible target was bound
 		case e.copies == minCopies && !e.numbered():
 			// Only the certain targets were bound. A numbered enqueue is exempt, because an earlier
 			// attempt with a different number may have been routed differently.
-			e.outcome = linearizability.OutcomeFailed
+			e.outcome, e.isUnbound = linearizability.OutcomeFailed, true
 		default:
 			e.outcome, e.end = linearizability.OutcomeUnknown, 0
 		}

@@ -28,7 +28,7 @@ type Times struct {
 func (t *tracer) timeMessages() {
 	work := make(map[Work][]Work)
 	for _, w := range t.record.Worked {
-		name := Work{Machine: w.Machine, Queue: w.Queue, Value: w.Value}
+		name := Work{Machine: w.Machine, Queue: w.Queue, Value: w.Value, repeat: w.repeat}
 		work[name] = append(work[name], w)
 	}
 	firstLeases := make(map[queueMessage]time.Duration)
@@ -40,7 +40,7 @@ func (t *tracer) timeMessages() {
 	for name, last := range t.lastDeliveries() {
 		d, trace := last.delivery, t.traces[name]
 		times := Times{Received: d.ended, Began: d.ended, Ended: d.ended, Consumer: d.machine}
-		for _, w := range work[Work{Machine: d.machine, Queue: d.queue, Value: d.value}] {
+		for _, w := range work[Work{Machine: d.machine, Queue: d.queue, Value: d.value, repeat: name.repeat}] {
 			if w.Began >= d.ended && w.Ended <= last.settled {
 				times.Began = w.Began
 				times.Ended = w.Ended

@@ -20,9 +20,8 @@ type traceName struct {
 	repeat       int // distinguishes the messages with the same value; zero for the first
 }
 
-// traceName returns the name of the processed message's trace. Only scenarios record work, so the
-// value is unique.
-func (w Work) traceName() traceName { return traceName{queue: w.Queue, value: w.Value} }
+// traceName returns the name of the processed message's trace.
+func (w Work) traceName() traceName { return traceName{w.Queue, w.Value, w.repeat} }
 
 // recordPosition identifies a record in a log.
 type recordPosition struct {
@@ -37,6 +36,7 @@ type repeats struct {
 	publishes map[*enqueue]int
 	messages  map[queueMessage]int
 	records   map[recordPosition]int
+	removals  map[traceName]givenUp
 }
 
 func (r repeats) ofPublish(e *enqueue) traceName { return traceName{e.queue, e.value, r.publishes[e]} }
@@ -55,9 +55,9 @@ func (ev *Evidence) repeats() repeats {
 	if !ev.RepeatsValues {
 		return repeats{}
 	}
-	r := repeats{make(map[*enqueue]int), make(map[queueMessage]int), make(map[recordPosition]int)}
+	r := repeats{make(map[*enqueue]int), make(map[queueMessage]int), make(map[recordPosition]int), make(map[traceName]givenUp)}
 	published := make(map[queueValue][]*enqueue)
-	add := func(e *enqueue) {
+	for e := range ev.stores() {
 		name := queueValue{e.queue, e.value}
 		earlier := published[name]
 		r.publishes[e] = len(earlier)
@@ -66,13 +66,8 @@ func (ev *Evidence) repeats() repeats {
 		}
 		published[name] = append(earlier, e)
 	}
-	for _, e := range ev.enqueues {
-		add(e)
-	}
-	for _, s := range ev.sends {
-		add(&s.enqueue)
-	}
 	r.matchMessages(ev, published)
+	r.matchRemovals(ev)
 	r.matchRecords(ev)
 	return r
 }
@@ -82,15 +77,22 @@ func (e *enqueue) retries(previous *enqueue) bool {
 	return previous.machine == e.machine && previous.call < e.call && previous.outcome != linearizability.OutcomeOK
 }
 
-// matchMessages assigns each delivered message to a publish of its value. A queue numbers its messages
-// in the order in which it stores them, so we go backwards through both, and choose the latest publish
-// that can have stored the message.
+// matchMessages assigns each delivered or removed message to a publish of its value. A queue numbers its
+// messages in the order in which it stores them, so we go backwards through both, and choose the latest
+// publish that can have stored the message.
 func (r repeats) matchMessages(ev *Evidence, published map[queueValue][]*enqueue) {
-	first := make(map[queueMessage]delivery)
+	type sighting struct {
+		value string
+		at    int64
+	}
+	first := make(map[queueMessage]sighting)
+	for name, removed := range ev.Transcript.removedByNumber {
+		first[name] = sighting{removed.value, removed.next}
+	}
 	for _, d := range ev.deliveries {
 		name := queueMessage{d.origin, d.number}
-		if earlier, found := first[name]; !found || d.end < earlier.end {
-			first[name] = d
+		if earlier, found := first[name]; !found || d.end < earlier.at {
+			first[name] = sighting{d.value, d.end}
 		}
 	}
 	minNumbers := ev.minNumbers()
@@ -98,15 +100,25 @@ func (r repeats) matchMessages(ev *Evidence, published map[queueValue][]*enqueue
 		return cmp.Or(cmp.Compare(a.queue, b.queue), cmp.Compare(b.number, a.number))
 	}
 	for _, name := range slices.SortedFunc(maps.Keys(first), newestFirst) {
-		d := first[name]
-		value := queueValue{d.origin, d.value}
+		seen := first[name]
+		value := queueValue{name.queue, seen.value}
 		for i, e := range slices.Backward(published[value]) {
-			if e.outcome != linearizability.OutcomeFailed && e.call < d.end && minNumbers[e] <= name.number {
+			if e.outcome != linearizability.OutcomeFailed && e.call < seen.at && minNumbers[e] <= name.number {
 				r.messages[name] = r.publishes[e]
 				published[value] = published[value][:i]
 				break
 			}
 		}
+	}
+}
+
+// matchRemovals assigns each removal to a trace. A trace with multiple copies, such as a message that
+// returned from a retry queue, keeps the removal of its first copy.
+func (r repeats) matchRemovals(ev *Evidence) {
+	removed := ev.Transcript.removedByNumber
+	newestFirst := func(a, b queueMessage) int { return cmp.Compare(b.number, a.number) }
+	for _, m := range slices.SortedFunc(maps.Keys(removed), newestFirst) {
+		r.removals[traceName{m.queue, removed[m].value, r.messages[m]}] = removed[m].givenUp
 	}
 }
 
