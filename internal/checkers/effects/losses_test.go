@@ -127,10 +127,27 @@ func TestTimelineFollowsMessageToAnotherRow(t *testing.T) {
 	assert.Contains(t, d.Story("C1-1"), losing)
 }
 
+func TestLosingWriteIsNotCollapsedIntoLoop(t *testing.T) {
+	d := newDatabase()
+	d.append(1, "buffer", "C1-1")
+	d.add(2, Step{Text: "paused", Kind: Fault})
+	loop := func() {
+		for range 20 {
+			d.append(2, "buffer", " row")
+		}
+	}
+	loop()
+	d.read(2, "buffer")
+	losing := d.write(2, "buffer", "", Write)
+	loop()
+	assert.Contains(t, d.Story("C1-1"), losing)
+}
+
 func TestTimelineShowsStaleWriteToCounter(t *testing.T) {
 	d := newDatabase()
 	d.read(2, "count")
 	for job := 10; job < 50; job++ {
+		d.add(job, Step{Text: "paused", Kind: Fault}) // these jobs seem more suspicious than job 2
 		d.read(job, "count")
 		d.write(job, "count", fmt.Sprint(job-9), Write)
 	}
