@@ -93,3 +93,24 @@ func TestScheduledCrashPointSkipsOnlyChecksThatNeedIt(t *testing.T) {
 		assert.NotContains(t, fmt.Sprint(r.Evidence().Notes), `did not test "the number of`)
 	}
 }
+
+// The only charge is made by the job of the second order, on behalf of the first.
+func TestCallsForOtherMessagesFail(t *testing.T) {
+	firstIsCharged := Check("the first order is charged once it is done", func(t *CheckT, r *Result) {
+		if r.Messages.Database["done/C1-1"] != "" {
+			assert.Equal(t, 1, r.Messages.Effects("charge")["C1-1"])
+		}
+	})
+	run := func(failed func(*Job)) *Result {
+		return runWithCrashPoints(handlerDesign{expect: []Expectation{firstIsCharged}, handler: untilRetry(func(j *Job) {
+			if j.Text == "C1-2" {
+				if tryChargeOnce(j.For("C1-1"), "C1-1") != nil {
+					failed(j)
+				}
+				j.Set("done/C1-1", "yes")
+			}
+		}, dropMessage)}.scenario())
+	}
+	assert.Contains(t, run(noStep).Violation, "the first order is charged")
+	assert.Equal(t, linearizability.VerdictOK, run(retryLater).Verdict)
+}

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -42,6 +43,8 @@ var pathDesigns = []pathDesign{
 	{"retry queue's loop after a first try", retriesInRetryQueue, saveAndDrop, dropAndSave},
 	{"breaker of three", breakerOfThree, saveAndDrop, dropMessage},
 	{"crash behind an open breaker", breakerOfThree, saveAndDrop, dropAndSave},
+	{"deadline for retries", retriesUntilDeadline, saveAndDrop, dropMessage},
+	{"second item of a loop", chargesItemsOr, retryLater, noStep},
 	{"error handling of one order", treatsThirdOrder, saveAndDrop, dropMessage},
 }
 
@@ -260,6 +263,46 @@ func breakerOfThree(whileOpen func(*Job)) handlerDesign {
 			j.Acknowledge()
 		}
 	}}
+}
+
+// retriesUntilDeadline leaves a failed order to be redelivered, and gives up on it after three leases.
+func retriesUntilDeadline(giveUp func(*Job)) handlerDesign {
+	return handlerDesign{handler: func(j *Job) {
+		j.CompareAndSet("since/"+j.Text, "", j.Now().String())
+		since, _ := time.ParseDuration(j.Get("since/" + j.Text))
+		if tryChargeOnce(j, j.Text) == nil {
+			j.Acknowledge()
+		} else if j.Now()-since > 3*time.Second {
+			giveUp(j)
+		}
+	}}
+}
+
+// retryLater ends a job after a failed call, without settling its message.
+func retryLater(j *Job) { panic(errRetryLater) }
+
+var errRetryLater = errors.New("retry later")
+
+// untilRetry returns a handler that runs the steps until one of them calls retryLater.
+func untilRetry(steps ...func(*Job)) func(*Job) {
+	return func(j *Job) {
+		defer func() {
+			if p := recover(); p != nil && p != errRetryLater {
+				panic(p)
+			}
+		}()
+		inOrder(steps...)(j)
+	}
+}
+
+func chargesItemsOr(secondFails func(*Job)) handlerDesign {
+	return handlerDesign{handler: untilRetry(func(j *Job) {
+		for item, failed := range []func(*Job){retryLater, secondFails, retryLater} {
+			if tryChargeOnce(j, fmt.Sprint(j.Text, "/", item)) != nil {
+				failed(j)
+			}
+		}
+	}, dropMessage)}
 }
 
 func treatsThirdOrder(giveUp func(*Job)) handlerDesign {

@@ -205,3 +205,28 @@ func TestOneWrongClosureIsFound(t *testing.T) {
 		}
 	}
 }
+
+// In some orders, the queue's rotation takes a failing message to the worker with the lowest limit first.
+func TestOrderOfWorkersWithDifferentLimitsKeepsVerdict(t *testing.T) {
+	testflags.OnlySlow(t)
+	worker := func(limit int, giveUp func(*Job)) QueueClient {
+		return Consumer{Queue: "orders"}.Handle(func(j *Job) {
+			if tryChargeOnce(j, j.Text) == nil {
+				j.Acknowledge()
+			} else if j.Attempt >= limit {
+				giveUp(j)
+			}
+		})
+	}
+	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+		for isWrong, giveUp := range map[bool]func(*Job){false: saveAndDrop, true: dropMessage} {
+			all := []QueueClient{worker(5, saveAndDrop), worker(2, saveAndDrop), worker(3, giveUp)}
+			s := Queues{"orders": {Lease: time.Second}}.Scenario(Producer{Queue: "orders", Rate: 2}, all[order[0]], all[order[1]], all[order[2]])
+			s.Servers, s.Duration = 1, 3*time.Second
+			s.Expect = []Expectation{ExactlyOnce("orders", "charge")}
+			r := runWithCrashPoints(s)
+			require.NoError(t, r.Err)
+			assert.Equal(t, isWrong, r.Violation != "", "%v: %s", order, r.Violation)
+		}
+	}
+}

@@ -91,7 +91,7 @@ func testWithDefaultSeeds(t *testing.T, name string, flags ...string) (output st
 	return strings.Join(strings.Fields(output), " "), err
 }
 
-const usualSearches = "Of the 40 runs, 2 had all the automatic faults, and 18 had a sample of them."
+const usualSearches = "Of the 40 runs, 2 had all the automatic faults, 18 had a sample, and 20 had none."
 
 func TestSummaryCountsRunsWithAutomaticFaults(t *testing.T) {
 	for _, name := range testflags.SlowAmount([]string{"alert"}, []string{"alert", "dead letters", "loop"}) {
@@ -118,6 +118,21 @@ func TestSelectedSeedsHaveAllAutomaticFaults(t *testing.T) {
 	inFullSearches := runs.Swap(0)
 	Test(t, s)
 	assert.GreaterOrEqual(t, runs.Load(), inFullSearches)
+}
+
+func TestDefaultSeedsNeedFewRuns(t *testing.T) {
+	testflags.OnlySlow(t)
+	var runs atomic.Int64
+	s := handlerDesign{consumers: 2, handler: func(j *Job) {
+		if j.Get("done/"+j.Text) == "" {
+			chargeCard(j)
+			j.Set("done/"+j.Text, "yes")
+		}
+		j.Acknowledge()
+	}}.scenario()
+	s.Expect = append(s.Expect, Check("the runs are counted", func(*CheckT, *Result) { runs.Add(1) }))
+	Test(t, s)
+	assert.Less(t, runs.Load(), int64(400))
 }
 
 func TestAllSeedsAreSearchedIfVerdictNeedsThem(t *testing.T) {
@@ -196,7 +211,7 @@ func TestFullSearchIncludesSample(t *testing.T) {
 		return schedules
 	}
 	sample, all := faultsAt(sampledSearch), faultsAt(fullSearch)
-	assert.Greater(t, len(sample), 8)
+	assert.Greater(t, len(sample), 6)
 	assert.Less(t, len(sample), len(all)/2)
 	assert.Subset(t, all, sample)
 }

@@ -127,7 +127,7 @@ func (t *task) recordEffect(subject *origin, s effects.Step, noteSuffix string) 
 	subject.life.Effects[s.Effect] = append(subject.life.Effects[s.Effect], t.driver.Now())
 	t.recordAction(subject, effects.Performed, s.Effect)
 	t.acted = true
-	t.isOutput = subject == t.message.origin
+	t.isOutput = true
 	s.Kind = effects.Effect
 	t.log(subject, s)
 	text := subject.body

@@ -27,8 +27,8 @@ func (s Searches) note() string {
 	if s.Sampled+s.Skipped == 0 {
 		return ""
 	}
-	const format = "Of the %s, %s had all the automatic faults, and %s had a sample of them. To inject all of them in every run, set Seeds."
-	return fmt.Sprintf(format, count(s.Full+s.Sampled+s.Skipped, "run"), grouped(s.Full), grouped(s.Sampled))
+	const format = "Of the %s, %s had all the automatic faults, %s had a sample, and %s had none. To inject all of them in every run, set Seeds."
+	return fmt.Sprintf(format, count(s.Full+s.Sampled+s.Skipped, "run"), grouped(s.Full), grouped(s.Sampled), grouped(s.Skipped))
 }
 
 // AddIdleHandler records that a consumer handler did not run. The sentence should suggest a fix.
