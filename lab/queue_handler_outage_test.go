@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/testing/testflags"
 	"quorumlab/linearizability"
 	"quorumlab/mq"
 	"quorumlab/sim"
@@ -113,4 +114,14 @@ func TestCallsForOtherMessagesFail(t *testing.T) {
 	}
 	assert.Contains(t, run(noStep).Violation, "the first order is charged")
 	assert.Equal(t, linearizability.VerdictOK, run(retryLater).Verdict)
+}
+
+// The first run that reaches the dead-letter handler may have charged the order already, in which case the
+// failed publish loses nothing. The seed decides which run that is.
+func TestDeadLetterCallFailsBeforeWorkIsDone(t *testing.T) {
+	ignoresError := inOrder(func(j *Job) { succeeds(j, publishMessage) }, dropMessage)
+	for seed := range seedsBetween(1, testflags.SlowAmount(uint64(3), 10)) {
+		r := new(handlerWatch).simulateSeed(hasDeadLetterHandler(ignoresError).scenario(), Raft, seed, nil)
+		assert.Contains(t, r.Violation, "never produced it", "seed %d", seed)
+	}
 }

@@ -41,6 +41,7 @@ var pathDesigns = []pathDesign{
 	{"fallback", usesFallback, inOrder(shipOrder, dropMessage), inOrder(dropMessage, shipOrder)},
 	{"loop after a first try", retriesInFirstStage, saveAndDrop, dropAndSave},
 	{"retry queue's loop after a first try", retriesInRetryQueue, saveAndDrop, dropAndSave},
+	{"dead letter's loop after a first try", retriesDeadLetters, saveAndDrop, dropAndSave},
 	{"breaker of three", breakerOfThree, saveAndDrop, dropMessage},
 	{"crash behind an open breaker", breakerOfThree, saveAndDrop, dropAndSave},
 	{"deadline for retries", retriesUntilDeadline, saveAndDrop, dropMessage},
@@ -245,6 +246,10 @@ func retriesInFirstStage(giveUp func(*Job)) handlerDesign {
 
 func retriesInRetryQueue(giveUp func(*Job)) handlerDesign {
 	return handlerDesign{handler: chargesElse(toNext), next: retriesFromSecondLine(giveUp)}
+}
+
+func retriesDeadLetters(giveUp func(*Job)) handlerDesign {
+	return withDeadLetters(chargeOnce, retriesFromSecondLine(giveUp))
 }
 
 // breakerOfThree saves each failed order, and opens a circuit breaker after three failures in a row.
