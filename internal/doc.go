@@ -10,7 +10,7 @@
 //	4  queue       Kafka's state machine, consumer channels, the simulated MQTT broker
 //	4  server      the real queue server: setup, virtual hosts, HTTP interface
 //	5  checkers    the rules in the Raft and Paxos papers, weaker guarantees, history files
-//	6  narrative   the causal record, and the timelines and diagrams that derive from it
+//	6  narrative   the causal record, the timelines and diagrams that derive from it, and captions
 //	6  measure     measurements of one run, and statistics
 //	6  study       measurements across multiple values of a setting
 //	7  draw        canvases, slides, the figures of studies, and the player's recordings

@@ -34,7 +34,7 @@ func seedDirectory(t *testing.T, output string, seed int) string {
 func drawInPairs(t *testing.T) {
 	var started atomic.Int32
 	paired := make(chan struct{})
-	draw := func(r *Result) (files []Artifact) {
+	draw := func(r *Result) []Artifact {
 		if int(started.Add(1)) == min(2, testWorkers()) {
 			close(paired)
 		}
@@ -46,10 +46,10 @@ func drawInPairs(t *testing.T) {
 		assert.NotEmpty(t, sharedDrawingLimit().slots, "rendering must count towards the concurrency limit")
 		assert.NotEmpty(t, r.Overview().Times)
 		figure := plots.LatencyOverTime(r.Plot())
-		for _, name := range []string{"latency.png", "latency.svg", "latency.pdf"} {
-			files = append(files, Artifact{name, figure.Save})
-		}
-		return files
+		return []Artifact{{reportPage, func(path string) error {
+			svg, err := figure.SVG()
+			return errors.Join(err, os.WriteFile(path, svg, 0o644))
+		}}}
 	}
 	renderer = fakeRenderer{run: draw, diagram: slide.Render, history: slide.RenderHistory}
 }
@@ -81,7 +81,7 @@ func TestSeedsAreRenderedInParallel(t *testing.T) {
 				require.NoError(t, err)
 				sums[fmt.Sprint(seed, "/", file.Name())] = sha256.Sum256(content)
 			}
-			for _, name := range []string{"history.jsonl", "latency.pdf", "sequence.png"} {
+			for _, name := range []string{"history.jsonl", "report.html"} {
 				assert.Contains(t, sums, fmt.Sprintf("%d/scenario-raft-%[1]d-%s", seed, name))
 			}
 			listed := strings.Index(string(page), fmt.Sprintf("scenario-raft-%d-", seed))
@@ -106,7 +106,7 @@ func TestSeedsAreRenderedDespiteErrors(t *testing.T) {
 			if subprocess.IsChild() {
 				renderer = fakeRenderer{run: func(r *Result) []Artifact {
 					if r.Seed == broken {
-						return []Artifact{{"figure.svg", c.write}}
+						return []Artifact{{reportPage, c.write}}
 					}
 					return nil
 				}}

@@ -1,14 +1,16 @@
 package plots
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 )
 
 // Against returns a chart with the values of c on its y axis and the values of other on its x axis, such
-// as latency against throughput. It pairs the curves by name, and their points by X. The intervals and
-// lower bounds of other become [Curve.XBand], and bars become points that are labelled with their rows.
+// as latency against throughput. It pairs the curves by name, and their points by X or by category. The
+// intervals and lower bounds of other become [Curve.XBand], and bars become points that are labelled with
+// their rows.
 //
 // If other has a single curve with a name, every curve of c with that name is paired with it. If other has
 // more, they are paired in order, provided that c has the same number.
@@ -16,11 +18,23 @@ import (
 // The result omits whatever belongs only to the old x axis: faults, leader changes, layers, and any label
 // that is not at a point. It also omits curves and points without a partner, and a footnote names each
 // affected curve of c.
+//
+// If the two y axes have the same label, the result would plot a metric against itself, so [Figure.Save]
+// returns an error.
 func (c Chart) Against(other Chart) Chart {
-	c = c.clone()
+	invalid := cmp.Or(c.invalid, other.invalid, c.checkCategories())
+	if c.Y.Label != "" && c.Y.Label == other.Y.Label {
+		invalid = fmt.Errorf("the chart plots %q against itself; pass Against a chart of another metric", c.Y.Label)
+	}
+	c, other = c.withSharedRows(), other.clone()
+	if c.hasCategories() {
+		for i := range other.Curves {
+			c.moveToRows(&other.Curves[i])
+		}
+	}
 	result := Chart{
 		Heading: c.Heading, Key: c.Key, CutPeaks: c.CutPeaks, Notes: slices.Concat(c.Notes, other.Notes),
-		X: Axis{Label: other.Y.Label, Log: other.Y.Log}, Y: c.Y,
+		X: Axis{Label: other.Y.Label, Log: other.Y.Log, Factor: other.Y.Factor}, Y: c.Y, invalid: invalid,
 	}
 	for i, curve := range c.Curves {
 		partner, whyNone := partnerOf(c.Curves, i, other.Curves)

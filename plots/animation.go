@@ -201,7 +201,7 @@ func (p *animationPainter) messages() (types []string) {
 // messagePaint returns the SVG fill and stroke attributes for a message type. The colours match
 // those in space-time diagrams and the player, and replies are drawn as hollow circles.
 func (p *animationPainter) messagePaint(typ string) string {
-	colour := hex(seriesColours[slices.Index(p.allTypes, typ)%len(seriesColours)])
+	colour := hex(seriesLine(slices.Index(p.allTypes, typ)).Color)
 	if strings.HasSuffix(typ, "Reply") {
 		return `fill="none" stroke-width="3" stroke="` + colour + `"`
 	}

@@ -16,6 +16,8 @@ type barTable struct {
 	content *content
 	charts  []*panel
 	rows    []barRow
+	// alignedRows contains the rows of all the tables whose bars must start at the same position.
+	alignedRows []barRow
 
 	width         vg.Length
 	text          text.Style
@@ -162,7 +164,8 @@ func (s *content) halves(c *panel, height vg.Length) (tables []*barTable) {
 	all := &barTable{content: s}
 	all.add(c)
 	for i := range tables {
-		tables[i].arrangeLike(all.rows, (s.width-sectionGap)/2, height)
+		tables[i].alignedRows, tables[i].width = all.rows, (s.width-sectionGap)/2
+		tables[i].arrange(height)
 	}
 	tables[1].pitch = min(tables[0].pitch, tables[1].pitch)
 	return tables
@@ -180,8 +183,6 @@ func (t *barTable) weight() vg.Length {
 	return weight
 }
 
-func (t *barTable) arrange(height vg.Length) { t.arrangeLike(t.rows, t.width, height) }
-
 // naturalHeight returns the table's height on a page that follows its content, with the spacing of the
 // bars multiplied by stretch.
 func (t *barTable) naturalHeight(stretch vg.Length) vg.Length {
@@ -195,11 +196,12 @@ func (t *barTable) naturalHeight(stretch vg.Length) vg.Length {
 	return heightOf(t.head) + axisHeight + stretch*pitch*units
 }
 
-// arrangeLike chooses the font and bar spacing that fit the bar charts into width by height. It
-// sizes the name columns for the given rows, which may include those of another table that must
-// line up with this one.
-func (t *barTable) arrangeLike(named []barRow, width, height vg.Length) {
-	t.width = width
+// arrange chooses the font and bar spacing that fit the bar charts into the given height.
+func (t *barTable) arrange(height vg.Length) {
+	named := t.alignedRows
+	if named == nil {
+		named = t.rows
+	}
 	units := rowGap * float64(len(t.rows))
 	for _, r := range t.rows {
 		units += float64(len(r.bars))
@@ -207,7 +209,7 @@ func (t *barTable) arrangeLike(named []barRow, width, height vg.Length) {
 	for _, t.text = range []text.Style{chartText, smallText} {
 		t.text = t.content.text(t.text)
 		t.measureNames(named)
-		t.each = (width - t.indent()) / vg.Length(len(t.charts))
+		t.each = (t.width - t.indent()) / vg.Length(len(t.charts))
 		t.head = headings(t.charts, t.text, t.each, false)
 		label := wrapToFit(t.charts[0].rowsTitle(), t.text, t.indent()-padding)
 		if labelHeight := vg.Length(len(label)) * lineHeightOf(t.text); labelHeight > heightOf(t.head) {

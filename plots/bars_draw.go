@@ -28,11 +28,9 @@ func (a barAxis) at(value float64) vg.Length {
 func (t *barTable) drawChart(c draw.Canvas, chart *panel) {
 	const maxTextShare = 0.7 // of the chart's width
 	texts := t.text.Width("≥ " + chart.numberText(chart.y.high, false))
-	for _, g := range chart.groups {
-		for _, b := range g.bars {
-			if !math.IsNaN(b.total) {
-				texts = max(texts, t.text.Width(chart.textOf(b)))
-			}
+	for _, other := range t.content.panels {
+		if other.y.low == chart.y.low && other.y.high == chart.y.high { // equal values then have bars of equal length
+			texts = max(texts, t.textWidth(other))
 		}
 	}
 	axis := barAxis{chart.y, c.Min.X, c.Size().X - min(texts+2*padding, maxTextShare*c.Size().X)}
@@ -52,6 +50,18 @@ func (t *barTable) drawChart(c draw.Canvas, chart *panel) {
 	if t.hasAxis {
 		t.drawAxis(area(c, axis.left, top, axis.left+axis.length, c.Max.Y), chart.y)
 	}
+}
+
+// textWidth returns the width of the longest text at the end of a chart's bars.
+func (t *barTable) textWidth(chart *panel) (width vg.Length) {
+	for _, g := range chart.groups {
+		for _, b := range g.bars {
+			if !math.IsNaN(b.total) {
+				width = max(width, t.text.Width(chart.textOf(b)))
+			}
+		}
+	}
+	return width
 }
 
 func (t *barTable) drawAxis(c draw.Canvas, values scale) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"gonum.org/v1/plot"
+	"gonum.org/v1/plot/plotter"
 	"gonum.org/v1/plot/text"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
@@ -44,7 +45,8 @@ func (c *panel) drawLabels(canvas draw.Canvas, p *plot.Plot, style text.Style) e
 	labels, err := c.placeLabels(canvas, p, style)
 	for _, l := range labels {
 		d := c.drawings[l.curve]
-		if !d.hasMarkers() {
+		isLabelled := func(xy plotter.XY) bool { return gap(d.at(canvas, p, xy.X, xy.Y), l.at) < 1 }
+		if !d.hasMarkers() && slices.ContainsFunc(d.points, isLabelled) { // any other dot would look like a measurement
 			canvas.DrawGlyphNoClip(draw.GlyphStyle{Color: d.look.colour, Radius: labelDotRadius, Shape: draw.CircleGlyph{}}, l.at)
 		}
 		style.Color = readable(d.look.colour)

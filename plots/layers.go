@@ -7,6 +7,7 @@ import (
 
 	"gonum.org/v1/plot"
 	"gonum.org/v1/plot/font"
+	"gonum.org/v1/plot/plotter"
 	"gonum.org/v1/plot/vg"
 	"gonum.org/v1/plot/vg/draw"
 )
@@ -50,12 +51,13 @@ func (c Chart) layerLegend() (entries []legendEntry) {
 	return entries
 }
 
-// layerCorners returns two opposite corners of each layer that declares its extent.
+// layerCorners returns two opposite corners of each layer that declares its extent, in the units of the
+// tick labels.
 func (c Chart) layerCorners() (corners []Point) {
 	for _, l := range c.layers() {
 		if r, ok := unwrapped(l).(plot.DataRanger); ok {
 			if xmin, xmax, ymin, ymax := r.DataRange(); xmin <= xmax {
-				corners = append(corners, Point{xmin, ymin}, Point{xmax, ymax})
+				corners = append(corners, Point{c.X.shown(xmin), c.Y.shown(ymin)}, Point{c.X.shown(xmax), c.Y.shown(ymax)})
 			}
 		}
 	}
@@ -70,16 +72,33 @@ func (c *panel) plotLayers(canvas draw.Canvas, p *plot.Plot) (err error) {
 		watched := canvas
 		watcher := &inkWatcher{Canvas: canvas.Canvas, right: canvas.Max.X + 3*padding}
 		watched.Canvas = watcher
-		markLayers(canvas, func() { l.Plot(watched, p) })
+		markLayers(canvas, func() { withFigureFont(unwrapped(l)).Plot(watched, p) })
 		if _, hasExtent := unwrapped(l).(plot.DataRanger); !hasExtent && !watcher.hasInk {
 			const format = "the layer %T draws nothing for x from %.4g to %.4g and y from %.4g to %.4g; add its values to the Cover of an axis"
-			err = fmt.Errorf(format, unwrapped(l), c.x.low, c.x.high, c.y.low, c.y.high)
+			err = fmt.Errorf(format, unwrapped(l), p.X.Min, p.X.Max, p.Y.Min, p.Y.Max)
 		}
 		if watcher.overflow != "" {
 			err = fmt.Errorf("the text %q of a layer extends beyond the chart; move it, or use Curve.Labels, which finds a position", watcher.overflow)
 		}
 	}
 	return err
+}
+
+// withFigureFont returns a layer whose labels use the figure's font instead of gonum's default serif font.
+func withFigureFont(layer plot.Plotter) plot.Plotter {
+	labels, ok := layer.(*plotter.Labels)
+	if !ok {
+		return layer
+	}
+	own := *labels
+	own.TextStyle = slices.Clone(labels.TextStyle)
+	for i := range own.TextStyle {
+		style := &own.TextStyle[i]
+		if style.Font.Typeface == plotter.DefaultFont.Typeface && style.Font.Variant == plotter.DefaultFont.Variant {
+			style.Font.Typeface, style.Font.Variant = chartText.Font.Typeface, chartText.Font.Variant
+		}
+	}
+	return &own
 }
 
 // inkWatcher is a canvas that records whether anything was drawn on it.

@@ -91,7 +91,7 @@ func (c *panel) hidesAnnotation() bool {
 		}
 	}
 	for _, at := range c.LeaderChanges {
-		positions = append(positions, Point{max(at, 0).Seconds(), c.y.low})
+		positions = append(positions, Point{c.X.shown(max(at, 0).Seconds()), c.y.low})
 	}
 	isOutside := func(p Point) bool { return c.x.cuts(p.X) || c.y.cuts(p.Y) }
 	return slices.ContainsFunc(positions, isOutside) || len(visibleBands(c.Faults, c.inValues(c.plot))) < len(c.Faults)

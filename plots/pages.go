@@ -145,12 +145,13 @@ func (f *Figure) divideCharts() (slides [][]Chart) {
 // withSharedLooks returns copies of the charts that keep their colours and their bars' scale if they are
 // drawn separately.
 func withSharedLooks(charts []Chart) (copies []Chart) {
-	looks, fills := curveLooks(charts), fillsOf(withFewParts(charts))
+	shown := asShown(charts)
+	looks, fills := curveLooks(shown), fillsOf(withFewParts(shown))
 	for _, c := range charts {
-		c = c.clone()
+		c = c.withSharedRows()
 		if c.hasBars() {
-			low, high := sharedRange(charts, c)
-			c.Y.Cover = append(c.Y.Cover, low, high)
+			low, high := sharedRange(shown, c)
+			c.Y.Cover = append(c.Y.Cover, low/c.Y.factor(), high/c.Y.factor())
 		}
 		for j := range c.Curves {
 			isGrey := c.hasBars() && len(fills) > 0

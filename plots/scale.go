@@ -7,7 +7,7 @@ import (
 	"gonum.org/v1/plot"
 )
 
-// scale is an axis whose range has been decided. The range is in the units of the points.
+// scale is an axis whose range has been decided. The range is in the units of the tick labels.
 type scale struct {
 	Axis
 	low, high float64
@@ -160,9 +160,9 @@ func (s scale) apply(axis *plot.Axis, count int) {
 func (s scale) inValues(axis plot.Axis) plot.Axis {
 	var ticks []plot.Tick
 	for _, tick := range ticksOf(axis) {
-		ticks = append(ticks, plot.Tick{Value: min(max(s.value(tick.Value), s.low), s.high), Label: tick.Label})
+		ticks = append(ticks, plot.Tick{Value: min(max(s.value(tick.Value), s.low), s.high) / s.factor(), Label: tick.Label})
 	}
-	axis.Min, axis.Max = s.low, s.high
+	axis.Min, axis.Max = s.low/s.factor(), s.high/s.factor()
 	axis.Tick.Marker = plot.ConstantTicks(ticks)
 	if !s.isLinear() { // gonum resamples an image on any scale other than plot.LinearScale, and loses pixels
 		axis.Scale = normalizer{s.Axis}

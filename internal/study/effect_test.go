@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -66,7 +67,7 @@ func TestEachSettingHasEffectOrIsReportedAsIgnored(t *testing.T) {
 	for _, line := range append(sampleOf(3, generated), "steady backoff") {
 		t.Run(line, func(t *testing.T) {
 			name, settingName, _ := strings.Cut(line, " ")
-			setting, _ := settingNamed(settingName)
+			setting, _ := setup.Lookup(settingName)
 			first, second := setting.Name+"="+setting.Examples[0], setting.Name+"="+setting.Examples[1]
 			duration := "1.2s"
 			if setting.Name == "burst" {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/sim"
 )
 
@@ -187,7 +188,7 @@ func (e experiment) renamed(stored string, schedules []sim.Schedule) experiment 
 			if e.removes(index, f) {
 				d := sim.Describe(f)
 				short = append(short, d.Short)
-				withoutAmount = append(withoutAmount, nameWithoutAmount(d))
+				withoutAmount = append(withoutAmount, setup.NameWithoutAmount(d))
 				kinds = append(kinds, f.Kind())
 			}
 		}

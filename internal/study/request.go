@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/internal/text/names"
 	"quorumlab/internal/text/shell"
 	"quorumlab/lab"
@@ -117,7 +118,7 @@ func (r Request) parseVariable(text string) (Variable, error) {
 	if slices.ContainsFunc(r.Set, func(set string) bool { return strings.HasPrefix(set, name+"=") }) {
 		return Variable{}, fmt.Errorf("%s is both varied and set to a fixed value; remove the fixed value", name)
 	}
-	if known, ok := settingNamed(name); ok && !hasValues {
+	if known, ok := setup.Lookup(name); ok && !hasValues {
 		return Vary(name, known.Examples...), nil
 	}
 	if !hasValues || values == "" {

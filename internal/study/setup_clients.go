@@ -3,11 +3,9 @@ package study
 import (
 	"regexp"
 	"strconv"
-	"time"
 
-	"quorumlab/lab"
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/lab/queue"
-	"quorumlab/lab/workload"
 )
 
 var clientName = regexp.MustCompile(`\bC\d+\b`)
@@ -42,7 +40,7 @@ func (t *Table) roleOfClients(text string) string {
 		number, _ := strconv.Atoi(name[1:]) // zero or too large if invalid
 		for _, at := range t.plan.positions {
 			noun := "client"
-			if roles := clientRoles(at.scenario); 1 <= number && number <= len(roles) {
+			if roles := setup.ClientRoles(at.scenario); 1 <= number && number <= len(roles) {
 				switch roles[number-1].(type) {
 				case queue.Receiver, queue.Follower:
 					noun = "consumer"
@@ -60,20 +58,4 @@ func (t *Table) roleOfClients(text string) string {
 		return nouns[0]
 	}
 	return "client"
-}
-
-// clientRoles returns the role of each client in a queue scenario, or nil for any other scenario.
-func clientRoles(s lab.Scenario) []queue.Role { return messagingOf(s).Roles }
-
-// messagingOf returns the queues and clients of a queue scenario, or the zero value.
-func messagingOf(s lab.Scenario) queue.Messaging {
-	if s.Workload.Name != (queue.Messaging{}).Workload().Name || s.Workload.Driver == nil {
-		return queue.Messaging{}
-	}
-	ctx := workload.Context{Loads: s.Clients, Now: func() time.Duration { return 0 }}
-	driver, ok := s.Workload.Driver(ctx).(interface{ Configuration() queue.Messaging })
-	if !ok {
-		return queue.Messaging{}
-	}
-	return driver.Configuration()
 }

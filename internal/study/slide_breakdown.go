@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/measure/critical"
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/internal/text/names"
 )
 
@@ -54,7 +55,7 @@ func (t *Table) breakdownSlide(f *finding) (Slide, bool) {
 	}
 	rows := t.breakdownRows(f)
 	p := t.barPanel(rows)
-	p.Heading = withoutArticle(t.plan.study.By.phrase(f.subject.row.at.by))
+	p.Heading = setup.WithoutArticle(t.plan.study.By.phrase(f.subject.row.at.by))
 	t.addReruns(&p, rows, f)
 	subjects := t.subjectsOfKind(breakdownName, []Measure{m})
 	if !m.hasBars() {
@@ -189,7 +190,7 @@ func (t *Table) utilisationSlide(f *finding) (Slide, bool) {
 	at := shown[0]
 	sentence := fmt.Sprintf("%s%s is limited by %s", t.at(at.row.at), t.measureOf(at), t.loadAt(at).limit())
 	title := t.fitTitle([]string{"utilisation of resources on the critical path"}, []string{""})
-	slide := t.resultSlide(title, statement{subtitle: capitalised(sentence)}, panels)
+	slide := t.resultSlide(title, statement{subtitle: setup.Capitalised(sentence)}, panels)
 	sharesSyncs := func(s side) bool {
 		_, disks := t.loadAt(s).bottlenecks()
 		return len(disks) > 0
@@ -243,10 +244,11 @@ func (t *Table) busyResources(points []side) (resources []string) {
 
 // busyPanel returns a bar chart of the resources' utilisation at a position.
 func (t *Table) busyPanel(at side, resources []string) Panel {
-	p := Panel{Heading: withoutArticle(t.where(at.row.at)), X: Axis{Names: resources}, Y: Axis{Label: "utilisation (%)", Max: 100}}
+	p := Panel{Heading: setup.WithoutArticle(t.where(at.row.at)), X: Axis{Names: resources}, Y: Axis{Label: "utilisation (%)", Max: 100}}
 	for protocol := range t.Protocols {
 		l, ok := t.meanLoad(at.row, protocol)
 		c := t.newCurve(protocol, "")
+		c.sources = []dataPoint{{t.positionOf(at.row), protocol}}
 		for place, resource := range resources {
 			if percent := Number(100 * l.Busy[critical.Resource(resource)]); ok {
 				c.Points = append(c.Points, Point{X: float64(place), Y: percent, Low: percent, High: percent})

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/digits"
 	"quorumlab/lab"
@@ -112,7 +113,7 @@ func scaledCrash(t *testing.T, factor time.Duration, setting string) lab.Scenari
 	settings := []string{"latency=2ms", "sync=1ms", "election-timeout=150ms", "duration=7s", setting}
 	for i, one := range settings {
 		name, value, _ := strings.Cut(one, "=")
-		known, _ := settingNamed(name)
+		known, _ := setup.Lookup(name)
 		_, number, _ := known.Parse(value)
 		if d, err := time.ParseDuration(value); err == nil && d > 0 {
 			settings[i] = fmt.Sprint(name, "=", d*factor)

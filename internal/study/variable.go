@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
@@ -47,7 +48,7 @@ type value struct {
 func Vary[T any](setting string, values ...T) Variable {
 	v := Variable{name: setting, label: setting, setting: true}
 	v.read = func(raw any) value { return readSetting(setting, settingText(raw)) }
-	if known, ok := settingNamed(setting); ok {
+	if known, ok := setup.Lookup(setting); ok {
 		v.label, v.unit = known.Label, known.Unit
 		_, _, err := known.Parse("1.5")
 		v.counts = known.Unit == "" && err != nil
@@ -79,19 +80,10 @@ func VaryFunc[T any](label string, change func(s *lab.Scenario, value T), values
 	return v
 }
 
-func settingNamed(name string) (lab.Setting, bool) {
-	all := lab.AllSettings()
-	i := slices.IndexFunc(all, func(s lab.Setting) bool { return s.Name == name })
-	if i < 0 {
-		return lab.Setting{}, false
-	}
-	return all[i], true
-}
-
 // readSetting parses a setting's value. It does not report errors, because an unknown name may be a
 // swarm field, and lab.Scenario.With validates the setting later.
 func readSetting(name, raw string) value {
-	if known, ok := settingNamed(name); ok {
+	if known, ok := setup.Lookup(name); ok {
 		if text, number, err := known.Parse(raw); err == nil {
 			return value{text: text, number: number}
 		}
@@ -166,7 +158,7 @@ func (v Variable) isNumeric() bool {
 // show formats a value for tables and legends.
 func (v Variable) show(one value) string {
 	if v.showsWords && one.words != "" {
-		return withoutArticle(one.words)
+		return setup.WithoutArticle(one.words)
 	}
 	if v.unit == "%" && !math.IsNaN(one.number) {
 		return strconv.FormatFloat(one.number, 'f', -1, 64) + "%"

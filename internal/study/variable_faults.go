@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/internal/text/digits"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
@@ -70,7 +71,7 @@ func splitFaults(list string) ([]string, error) {
 var severalValues = regexp.MustCompile(`=[^=|]*\|([0-9A-Z]|leader|follower|all|majority|minority|random|clients)`)
 
 func isInvalidFaults(text string) bool {
-	setting, _ := settingNamed(faultsName)
+	setting, _ := setup.Lookup(faultsName)
 	_, _, err := setting.Parse(text)
 	return err != nil
 }

@@ -50,7 +50,7 @@ func TestWindowLimitsThroughput(t *testing.T) {
 					assert.Less(t, got, 1.05*formula, name)
 					// The formula is only an upper bound if clients give up before their responses arrive, or if a
 					// command may wait for another command's slow sync.
-					if !table.hidesFailedRequests() && (window.size == 1 || !w.hasSlowDisk) {
+					if table.hiddenFailures() == nil && (window.size == 1 || !w.hasSlowDisk) {
 						assert.InEpsilon(t, formula, got, 0.05, name)
 					}
 				}

@@ -5,7 +5,8 @@
 
 (() => {
   const { height, margin, arrowLength, shape, arrow, axes, link, picture } = play.studyMarks;
-  const dashes = ["", "7 5", "2 4", "10 4 2 4"];
+  const dashes = ["", "7 5", "16 3", "12 3 5 3"];
+  const otherColours = [2, 3, 6, 5]; // black and dots are reserved for formulas
 
   /**
    * lookOf gives Raft and Paxos the colours that they have in all plots, unless a protocol has several curves.
@@ -16,7 +17,7 @@
   function lookOf(curves, index) {
     const isOneProtocol = curves.length > 1 && curves.every((curve) => curve.protocol === curves[0].protocol);
     const own = isOneProtocol ? -1 : ["raft", "paxos"].indexOf(curves[index].protocol);
-    const colour = own >= 0 ? own : 2 + (index % 5);
+    const colour = own >= 0 ? own : otherColours[index % otherColours.length];
     return { colour: `color: var(--message-${colour})`, dashes: dashes[index % dashes.length], hollow: index % 2 === 1 };
   }
 

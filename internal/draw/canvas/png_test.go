@@ -57,3 +57,29 @@ func TestDiscs(t *testing.T) {
 		require.Less(t, distance(binary.LittleEndian.Uint32(a), binary.LittleEndian.Uint32(b)), 50*50, "pixel %d: %v and %v", i/4, a, b)
 	}
 }
+
+// A long line is drawn in sections, which must continue its dashes.
+func TestLongLineLooksLikeOneStroke(t *testing.T) {
+	var path vg.Path
+	path.Move(vg.Point{X: 5, Y: 5})
+	for i := 1; i < 60; i++ {
+		path.Line(vg.Point{X: vg.Length(5 + 10*i), Y: vg.Length(5 + 90*(i%2))})
+	}
+	sections, whole := newPNG(600, 100), newPNG(600, 100)
+	for _, c := range []*pngCanvas{sections, whole} {
+		c.SetLineWidth(2)
+		c.SetLineDash([]vg.Length{7, 5}, 0)
+	}
+	sections.Stroke(path)
+	whole.Canvas.Stroke(path)
+	inked, different := 0, 0
+	for i, want := range whole.img.Pix {
+		if want < 128 {
+			inked++
+		}
+		if got := sections.img.Pix[i]; max(got, want)-min(got, want) > 128 {
+			different++
+		}
+	}
+	require.Less(t, different, inked/100)
+}

@@ -45,7 +45,7 @@ func barChart(p study.Panel) plots.Chart {
 	}
 	for _, c := range p.Curves {
 		curve := measured(c)
-		curve.Style = plots.Bars
+		curve.Style, curve.Categories = plots.Bars, slices.Clone(p.X.Names)
 		// An overloaded bar is labelled as a lower bound, which a percentile may not be.
 		curve.Overloaded = slices.DeleteFunc(curve.Overloaded, func(x float64) bool {
 			return slices.ContainsFunc(c.Points, func(p study.Point) bool { return p.X == x && !p.AtLeast })

@@ -27,7 +27,6 @@ func Lines(panels []study.Panel) (charts []plots.Chart) {
 			curve.Style = plots.Line
 			chart.Curves = append(chart.Curves, curve)
 		}
-		chart.Curves = append(references(p), chart.Curves...) // keep the baseline behind the curves
 		for _, s := range p.Shades {
 			if s.Start <= p.X.Max && max(s.Start, s.End) >= p.X.Min { // the caption lists the other faults
 				chart.Faults = append(chart.Faults, plots.Band{Start: seconds(s.Start), End: seconds(s.End), Label: s.Label})

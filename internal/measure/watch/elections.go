@@ -100,17 +100,17 @@ func (e *Elections) examineLastCall() {
 	e.known[id] = max(e.known[id], e.ofTerm[term])
 }
 
-// Failed returns the number of elections that had no winner and were followed by another election
-// no later than until. The argument termsWon lists the terms in which a leader was elected.
-func (e *Elections) Failed(termsWon []uint64, until time.Duration) (n int) {
+// Failures returns a time for each election that had no winner and was followed by another election, which
+// is the start of that next election. The argument termsWon lists the terms in which a leader was elected.
+func (e *Elections) Failures(termsWon []uint64) (times []time.Duration) {
 	won := make(map[int]bool)
 	for _, term := range termsWon {
 		won[e.ofTerm[term]] = true
 	}
 	for election := 1; election < len(e.began); election++ {
-		if !won[election] && e.began[election] <= until {
-			n++
+		if !won[election] {
+			times = append(times, e.began[election])
 		}
 	}
-	return n
+	return times
 }

@@ -68,6 +68,8 @@ type Files struct {
 	// OmitsAutomaticFaults reports whether the test repeated the run with faults in its consumer handlers,
 	// which the summary counts but the figures do not show.
 	OmitsAutomaticFaults bool `json:"omitsAutomaticFaults,omitempty"`
+	// IsEarlier indicates the joint figures of an earlier run, which included other protocols.
+	IsEarlier bool `json:"isEarlier,omitempty"`
 }
 
 // Rank determines which run of a protocol the page shows: the first run with the highest rank.
@@ -241,6 +243,7 @@ func (s *section) keepExcluded(old *section) {
 			now, before := call.Protocols[j], oldCall.Protocols[j]
 			isSame := call.Name == oldCall.Name && now.Name == before.Name
 			if isSame && now.Verdict == notRun && before.Verdict != notRun {
+				call.keepFigures(oldCall, before.Earlier != nil)
 				before.Earlier = cmp.Or(before.Earlier, &old.execution)
 				call.Protocols[j] = before
 			}
@@ -250,6 +253,18 @@ func (s *section) keepExcluded(old *section) {
 			if p.Earlier != nil && p.Verdict.fails() && p.Files == nil && old.dirs() != nil {
 				p.Files = []Files{{Dir: old.dirs()[0]}}
 			}
+		}
+	}
+}
+
+// keepFigures copies from an old call the joint figures that show a protocol which the latest run excluded.
+// If the old call had excluded that protocol too, they are the figures that the old call had kept.
+func (p *Part) keepFigures(old *Part, wasExcluded bool) {
+	for _, f := range old.Files {
+		isKept := func(kept Files) bool { return kept.Dir == f.Dir && kept.Prefix == f.Prefix }
+		if f.IsEarlier == wasExcluded && !slices.ContainsFunc(p.Files, isKept) {
+			f.IsEarlier = true
+			p.Files = append(p.Files, f)
 		}
 	}
 }
