@@ -43,12 +43,9 @@ func saveForColumn(figure *plots.Figure, path string) error {
 }
 
 func mergeLatencies(figure *plots.Figure) {
-	p50, p99 := figure.Charts[0].Curves[0], figure.Charts[1].Curves[0] // Raft's curves
-	p50.Name, p99.Name = "Raft, median", "Raft, p99"
-	figure.Charts = figure.Charts[:1]
-	figure.Charts[0].Curves = []plots.Curve{p50, p99}
-	figure.Charts[0].Y = plots.Axis{Label: "latency (ms)", Log: true}
-	figure.Title, figure.Caption = "Raft's latency by request rate", "" // they described the whole study
+	figure.Charts = []plots.Chart{plots.Merge(figure.Charts[0], figure.Charts[1])}
+	figure.Charts[0].Y = plots.Axis{Label: "latency (s)", Factor: 0.001, Log: true}
+	figure.Title = "Latency by request rate"
 }
 
 func addObjective(chart *plots.Chart) {
@@ -79,7 +76,7 @@ func TestEditFigure(t *testing.T) {
 		want []string
 	}{
 		"column":     {func(*plots.Figure) {}, []string{"median latency", "p99 latency", "throughput"}},
-		"merged":     {mergeLatencies, []string{"latency (ms, log scale)", "Raft, median", "Raft, p99"}},
+		"merged":     {mergeLatencies, []string{"latency (s, log scale)", ">0.01<", "Raft, median", "Paxos, p99"}},
 		"objective":  {func(f *plots.Figure) { addObjective(&f.Charts[1]) }, []string{">objective<", ">20 ms<"}},
 		"throughput": {latencyByThroughput, []string{"p99 latency", "throughput (operations/s)"}},
 	} {
@@ -179,4 +176,28 @@ func TestEveryStudyFigureFitsInColumnWithItsWarnings(t *testing.T) {
 	for _, want := range []string{"Throughput peaks above the plot, at", "Local reads may be stale", "lower bounds, because", "overloaded", "(MB/s)"} {
 		assert.True(t, strings.Contains(written, want), want)
 	}
+}
+
+func TestBarsOfAnotherStudyKeepTheirNames(t *testing.T) {
+	chartOf := func(p lab.Protocol, reads ...string) plots.Chart {
+		results, err := comparison.Study{
+			Scenario: lab.Scenario{Set: map[string]string{"duration": "1s", "read-share": "0.9"}}, Protocols: []lab.Protocol{p},
+			Vary: comparison.Vary("reads", reads...), Measure: []comparison.Measure{comparison.P50}, Seeds: 3,
+		}.Run(t.Context())
+		require.NoError(t, err)
+		return results.Figure().Charts[0]
+	}
+	rowsOf := func(c plots.Chart) []string {
+		path := filepath.Join(t.TempDir(), "bars.csv")
+		require.NoError(t, plots.Slide("", c).Save(path))
+		text, err := os.ReadFile(path)
+		require.NoError(t, err)
+		return slices.Collect(strings.Lines(string(text)))
+	}
+	raft, paxos := chartOf(lab.Raft, "log", "lease"), chartOf(lab.Paxos, "lease", "log")
+	want := slices.Concat(rowsOf(raft), rowsOf(paxos)[1:])
+	raft.Curves = append(raft.Curves, paxos.Curves...)
+	assert.ElementsMatch(t, want, rowsOf(raft))
+	slices.Sort(raft.X.Names)
+	assert.ElementsMatch(t, want, rowsOf(raft))
 }
