@@ -110,3 +110,36 @@ func TestCaptionOfOtherFigureIsItsTitle(t *testing.T) {
 		assert.Equal(t, want, find(add(t, root, s), `<figcaption[^>]*>([^<]*): `)[0])
 	}
 }
+
+// withJointFigures returns a passing section whose protocols share their figures.
+func withJointFigures(t *testing.T, dir string, verdicts ...Verdict) *section {
+	call := &Part{Verdict: Passed, Files: []Files{{Dir: touch(t, dir, "latency.svg")}}}
+	touch(t, dir, "throughput.svg")
+	for i, name := range []string{"raft", "paxos"} {
+		p := &Part{Name: name, Verdict: verdicts[i]}
+		if p.Verdict != notRun {
+			p.Files = []Files{{Dir: touch(t, dir, name+"-report.html"), Prefix: name + "-"}}
+		}
+		call.Protocols = append(call.Protocols, p)
+	}
+	return &section{Version: version, Package: "p", Test: "A", Verdict: Passed, Calls: []*Part{call}}
+}
+
+func TestReplaysPrecedeSecondaryFiguresAndRerunsKeepFigures(t *testing.T) {
+	root := t.TempDir()
+	contents := func(dir string, verdicts ...Verdict) string {
+		page := add(t, root, withJointFigures(t, filepath.Join(root, dir), verdicts...))
+		return strings.Join(strings.Fields(strings.Join(find(page, `src="\./(\S*)\.svg"|href="\./(\S*)-report.html"`), " ")), " ")
+	}
+	assert.Equal(t, "1/latency 1/raft 1/paxos 1/throughput", contents("1", Passed, Passed))
+	assert.Equal(t, "2/latency 2/raft 1/paxos 2/throughput 1/latency 1/throughput", contents("2", Passed, notRun))
+	assert.Equal(t, "3/latency 3/raft 1/paxos 3/throughput 1/latency 1/throughput", contents("3", Passed, notRun))
+	assert.Equal(t, "4/latency 4/raft 4/paxos 4/throughput", contents("4", Passed, Passed))
+}
+
+func TestFailingRunShowsItsSecondaryFigures(t *testing.T) {
+	root := t.TempDir()
+	s := sample(t, root+"/1", "A", Failed)
+	touch(t, root+"/1", "leaders.svg")
+	assert.Regexp(t, `(?s)sequence.svg.*More figures.*src="./1/leaders.svg"`, add(t, root, s))
+}
