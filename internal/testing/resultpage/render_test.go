@@ -129,7 +129,7 @@ func TestReplaysPrecedeSecondaryFiguresAndRerunsKeepFigures(t *testing.T) {
 	root := t.TempDir()
 	contents := func(dir string, verdicts ...Verdict) string {
 		page := add(t, root, withJointFigures(t, filepath.Join(root, dir), verdicts...))
-		return strings.Join(strings.Fields(strings.Join(find(page, `src="\./(\S*)\.svg"|href="\./(\S*)-report.html"`), " ")), " ")
+		return strings.Join(strings.Fields(strings.Join(find(page, `src="\./(\S*)\.svg"|href="\./(\S*)-report.html">Replay`), " ")), " ")
 	}
 	assert.Equal(t, "1/latency 1/raft 1/paxos 1/throughput", contents("1", Passed, Passed))
 	assert.Equal(t, "2/latency 2/raft 1/paxos 2/throughput 1/latency 1/throughput", contents("2", Passed, notRun))
