@@ -107,3 +107,19 @@ func TestShardsKeepEventTimes(t *testing.T) {
 	assert.Contains(t, slide.Panels[0].Y.Label, "throughput")
 	assert.Contains(t, slide.Text().Notes, "The results do not record the times of new leaders.")
 }
+
+// The throughput recovers long before the leases expire, which they do at a different time in each run.
+func TestTimelineDoesNotEndBeforeRareEvents(t *testing.T) {
+	s := lab.Queues{"jobs": {Lease: 4 * time.Second}}.Scenario(
+		lab.Producer{Queue: "jobs", Rate: 20}, lab.Consumer{Queue: "jobs", Work: 10 * ms, ConstantWork: true})
+	s.Duration, s.Schedule = 8*time.Second, sim.Schedule{sim.Crash{Span: sim.Between(1500*ms, 1501*ms), Target: "C2"}}
+	const seeds = 8
+	redelivered := 0
+	for seed := range uint64(seeds) {
+		forStudy, err := s.ForStudy()
+		require.NoError(t, err)
+		redelivered += len(lab.Run(forStudy, lab.Raft, seed+1).Messages.Redelivered)
+	}
+	require.Positive(t, redelivered)
+	assert.InDelta(t, redelivered, seeds*eventsBetween(eventCurve(t, s, Redeliveries, seeds), 3.7, 4.5), 1e-6)
+}
