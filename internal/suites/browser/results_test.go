@@ -79,11 +79,12 @@ func TestResultsPage(t *testing.T) {
 		want(`document.querySelector("h2").textContent == "TestResultsChild/split_brain failed"`)
 		want(`document.querySelector(".headline").getBoundingClientRect().top < innerHeight`)
 		want(`document.querySelector(".timeline").scrollWidth <= document.querySelector(".timeline").clientWidth`)
+		do(t, ctx, evaluate(`document.querySelectorAll("details").forEach(d => d.open = true)`))
 		for i := range ask[int](t, ctx, `document.images.length`) {
 			image := fmt.Sprintf("document.images[%d]", i)
 			do(t, ctx, evaluate(image+".scrollIntoView()"), poll(image+".complete"))
 			want(image + ".naturalWidth > 0")
-			want(image + ".width >= Math.min(1000, 0.9 * innerWidth)")
+			want(image + ".width >= Math.min(" + image + `.closest(".small") ? 480 : 1000, 0.9 * innerWidth)`)
 			want(image + `.closest("figure").offsetHeight <= innerHeight`)
 			picture(t, ctx, fmt.Sprint("results-", size[0], "-figure-", i))
 		}
@@ -91,7 +92,6 @@ func TestResultsPage(t *testing.T) {
 		picture(t, ctx, fmt.Sprint("results-", size[0], "-passed"))
 		want(`(document.querySelector("nav").getBoundingClientRect().top >= 0) == (innerWidth > 1200)`)
 		want(`document.querySelector("nav li:last-child").offsetHeight < 60`)
-		do(t, ctx, evaluate(`document.querySelectorAll("details").forEach(d => d.open = true)`))
 		want(`document.documentElement.scrollWidth <= innerWidth`)
 	}
 
