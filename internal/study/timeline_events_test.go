@@ -123,3 +123,17 @@ func TestTimelineDoesNotEndBeforeRareEvents(t *testing.T) {
 	require.Positive(t, redelivered)
 	assert.InDelta(t, redelivered, seeds*eventsBetween(eventCurve(t, s, Redeliveries, seeds), 3.7, 4.5), 1e-6)
 }
+
+// The queue sends messages to a paused consumer, which receives them only when it resumes. Each of them is
+// redelivered once, when its lease expires, and the other consumer never lets a lease expire.
+func TestLateFirstDeliveryIsNotRedelivery(t *testing.T) {
+	s := scenario(t, "queue-simple", "duration=5s", "consumers=2", "prefetch=20", "publish-rate=40", "work-time=10ms", "lease=500ms",
+		"faults=pause,start=1s,end=3s,target=C2")
+	curve := eventCurve(t, s, Redeliveries, 4)
+	assert.Greater(t, eventsBetween(curve, 0.39, 1.51), 1.0)
+	assert.Zero(t, eventsBetween(curve, 1.89, math.Inf(1)), "when the pause ends")
+	for seed := range uint64(4) {
+		m := lab.Run(s, lab.Raft, seed+1).Messages
+		assert.Len(t, m.Redelivered, m.Duplicated)
+	}
+}
