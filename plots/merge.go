@@ -2,6 +2,7 @@ package plots
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,13 +14,14 @@ import (
 // each curve after its chart, as in "Raft, 5 servers", using the chart's Heading and the words that
 // distinguish its y axis label. For example, "median latency (ms)" and "p99 latency (ms)" become the label
 // "latency (ms)" and the curves "Raft, median" and "Raft, p99". If nothing distinguishes two charts, set
-// their headings first.
+// their headings first. If the result compares the protocols in three or more configurations, each
+// configuration has a colour, and each protocol has a dash pattern.
 //
 // The charts must have the same x axis label, and the same unit on their y axes. Otherwise, [Figure.Save]
 // returns an error. An axis keeps its Min and Max only if all the charts agree on them.
 func Merge(charts ...Chart) Chart {
 	if len(charts) == 0 {
-		return Chart{}
+		return Chart{invalid: errors.New("there are no charts to merge; pass at least one chart to Merge")}
 	}
 	merged := Chart{X: charts[0].X.clone(), Y: charts[0].Y.clone(), Key: charts[0].Key, CutPeaks: true}
 	var parts []string
@@ -45,7 +47,42 @@ func Merge(charts ...Chart) Chart {
 		merged.add(c, parts[i], charts)
 	}
 	merged.originalNames = slices.Clone(merged.X.Names)
+	merged.colourByConfiguration()
 	return merged
+}
+
+// colourByConfiguration gives the same colour to the lines whose names differ only in their protocol, if a
+// protocol has too many lines for its dash patterns to tell apart.
+func (c *Chart) colourByConfiguration() {
+	const minConfigurations = 3
+	configurationOf := func(curve Curve) string {
+		_, configuration, _ := strings.Cut(curve.Name, ", ")
+		return configuration
+	}
+	var configurations Chart
+	var protocols []string
+	for _, curve := range c.Curves {
+		if curve.Style == Dotted || curve.Name == "" {
+			continue
+		}
+		if protocolOf(curve.Name) < 0 || curve.Colour != nil || curve.Style.showsFailures() {
+			return
+		}
+		configurations.Curves = append(configurations.Curves, Curve{Name: configurationOf(curve)})
+		protocol, _, _ := strings.Cut(curve.Name, ", ")
+		protocols = names.AppendNew(protocols, protocol)
+	}
+	looks := looksByName([]Chart{configurations})
+	if len(looks) < minConfigurations || len(protocols) < 2 || c.hasBars() {
+		return
+	}
+	for i, curve := range c.Curves {
+		if curve.Style != Dotted && curve.Name != "" {
+			protocol, _, _ := strings.Cut(curve.Name, ", ")
+			c.Curves[i].Colour = looks[clean(configurationOf(curve))].colour
+			c.Curves[i].pattern = new(slices.Index(protocols, protocol))
+		}
+	}
 }
 
 func allHave(charts []Chart, textOf func(Chart) string) bool {
@@ -84,9 +121,9 @@ func checkMerge(first, c Chart) error {
 	hasNames := func(c Chart) bool { return len(c.X.Names) > 0 || c.hasCategories() }
 	switch {
 	case first.X.Label != c.X.Label || hasNames(first) != hasNames(c) || !isAlike(first.X, c.X):
-		return fmt.Errorf("cannot merge the x axes %q and %q; pass charts whose x axes have the same Label, Factor and kind", first.X.Label, c.X.Label)
+		return fmt.Errorf("cannot merge the x axes %q and %q; pass charts whose x axes have the same Label, Factor and Percentile, and either all or none have Names", first.X.Label, c.X.Label)
 	case first.Y.unit() != c.Y.unit() || !slices.Equal(first.Y.Names, c.Y.Names) || !isAlike(first.Y, c.Y):
-		return fmt.Errorf("cannot merge the y axes %q and %q; pass charts whose y axes have the same unit, Factor and kind", first.Y.Label, c.Y.Label)
+		return fmt.Errorf("cannot merge the y axes %q and %q; pass charts whose y axes have the same unit, Factor, Percentile and Names", first.Y.Label, c.Y.Label)
 	}
 	return nil
 }

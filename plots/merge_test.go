@@ -74,3 +74,23 @@ func TestMisleadingCombinationsAreErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestMergeColoursManyConfigurations(t *testing.T) {
+	var charts []Chart
+	for _, heading := range []string{"3 servers", "5 servers", "7 servers"} {
+		charts = append(charts, chartOfProtocols(heading, "latency (ms)"))
+	}
+	looks := curveLooks([]Chart{Merge(charts...)})
+	for i, l := range looks {
+		assert.Equal(t, look{valueColours[i/2], i % 2}, l, "curve %d", i)
+	}
+	assert.Len(t, looks, 6)
+	for i, l := range curveLooks([]Chart{Merge(charts[:2]...)}) {
+		assert.Equal(t, seriesColours[i%2], l.colour, "two configurations keep the protocols' colours")
+	}
+}
+
+func TestMergeNeedsChart(t *testing.T) {
+	_, err := Slide("", Merge()).SVG()
+	assert.ErrorContains(t, err, "no charts to merge")
+}

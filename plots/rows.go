@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 )
 
 // This file matches the Categories of a chart's curves to the Names of its x axis.
@@ -36,7 +37,32 @@ func (c Curve) usedCategories() (used []string) {
 	return used
 }
 
-// checkCategories reports an edit of X.Names that would otherwise have no effect.
+// checkRenaming reports a new entry of X.Names that rewords another category than the one that it replaces.
+// The author has probably reordered the names while retyping them, which would swap the bars' labels.
+func (c Chart) checkRenaming() error {
+	for row, original := range c.originalNames {
+		if c.rowOf(original) != row || isRewording(c.X.Names[row], original) {
+			continue
+		}
+		name := c.X.Names[row]
+		if other := slices.IndexFunc(c.originalNames, func(other string) bool { return isRewording(name, other) }); other >= 0 {
+			const fix = "rename a category without moving it, or reorder the original names %q"
+			return fmt.Errorf("X.Names renames the category %q to %q, which resembles %q; "+fix, original, name, c.originalNames[other], c.originalNames)
+		}
+	}
+	return nil
+}
+
+// isRewording reports whether one name contains all the words of the other, ignoring case.
+func isRewording(a, b string) bool {
+	shorter, longer := strings.Fields(strings.ToLower(a)), strings.Fields(strings.ToLower(b))
+	if len(shorter) > len(longer) {
+		shorter, longer = longer, shorter
+	}
+	return !slices.ContainsFunc(shorter, func(word string) bool { return !slices.Contains(longer, word) })
+}
+
+// checkCategories reports an edit of X.Names that would otherwise have no effect, or mislabel a bar.
 func (c Chart) checkCategories() error {
 	for _, curve := range c.Curves {
 		for _, category := range curve.usedCategories() {
@@ -46,7 +72,7 @@ func (c Chart) checkCategories() error {
 			}
 		}
 	}
-	return nil
+	return c.checkRenaming()
 }
 
 // withSharedRows returns a copy of the chart in which the X values of every curve index X.Names.

@@ -70,6 +70,18 @@ func TestCategoriesCanBeRenamed(t *testing.T) {
 	assert.ErrorContains(t, err, `the category "lease", which X.Names no longer contains`)
 }
 
+func TestRetypedCategoriesCannotSwapBars(t *testing.T) {
+	for names, isValid := range map[[2]string]bool{
+		{"log", "lease"}: true, {"Log Reads", "with a lease"}: true, {"A", "B"}: true, {"lease reads", "log reads"}: true,
+		{"lease", "log"}: false, {"Lease reads", "Log reads"}: false, {"fast lease reads", "slow"}: false,
+	} {
+		c := barsOf("Raft", "log reads", "lease reads")
+		c.X.Names = names[:]
+		_, err := Slide("", c).SVG()
+		assert.Equal(t, isValid, err == nil, "%q: %v", names, err)
+	}
+}
+
 func TestAgainstPairsPointsByCategory(t *testing.T) {
 	other := barsOf("Raft", "lease", "quorum", "log")
 	other.Y.Label = "other latency (ms)"

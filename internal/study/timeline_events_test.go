@@ -137,3 +137,16 @@ func TestLateFirstDeliveryIsNotRedelivery(t *testing.T) {
 		assert.Len(t, m.Redelivered, m.Duplicated)
 	}
 }
+
+// One consumer cannot finish its prefetched messages within their leases, so the redeliveries continue after
+// the producer has stopped.
+func TestTimelineWarnsAboutLaterEvents(t *testing.T) {
+	const later = "Some redeliveries occur after the end of the timeline."
+	storm := scenario(t, "queue-simple", "duration=2s", "consumers=1", "prefetch=20", "publish-rate=40", "work-time=50ms", "lease=300ms")
+	warnings := eventCurve(t, storm, Redeliveries, 3).Warnings
+	assert.Contains(t, warnings, later)
+	assert.NotContains(t, warnings, "Latencies exclude discarded messages.")
+
+	outage := scenario(t, "queue-simple", "duration=5s", "consumers=2", "lease=500ms", "faults=pause,start=1s,end=2s,target=C2")
+	assert.NotContains(t, eventCurve(t, outage, Redeliveries, 3).Warnings, later)
+}
