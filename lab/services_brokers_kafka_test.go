@@ -45,7 +45,7 @@ func TestKafkaReplay(t *testing.T) {
 // In this run, a server exits while applying a command, because it cannot read a record file.
 func TestKafkaExitWhileApplying(t *testing.T) {
 	testflags.OnlySlow(t)
-	const seed = 262
+	const seed = 51
 	s, err := lab.ByName("kafka-swarm")
 	require.NoError(t, err)
 	r := lab.Run(s, lab.Raft, seed)

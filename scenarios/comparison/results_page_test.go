@@ -35,6 +35,8 @@ var naiveProtocol = lab.Protocol{
 	},
 }
 
+const secondaryFigures = "s-distribution s-throughput s-leaders s-replication s-messages "
+
 // entryPoints lists tests that a user might write, each with patterns for the text and figures that the
 // results page must show for it.
 var entryPoints = []struct {
@@ -42,7 +44,7 @@ var entryPoints = []struct {
 	run                 func(t *testing.T)
 }{
 	{
-		"pass", `Quorumlab checks passed.*CSV.*raft: passed.*paxos: passed.*Expectations: .*1 ?s.*linearizable.*Replay.*Client history.*Porcupine`, `s-latency (s-sequence\S* )+`,
+		"pass", `Quorumlab checks passed.*CSV.*raft: passed.*paxos: passed.*Expectations: .*1 ?s.*linearizable.*Replay.*Client history.*Porcupine`, `s-latency (s-sequence\S* )+` + secondaryFigures,
 		func(t *testing.T) {
 			s := shortScenario()
 			s.Expect = []lab.Expectation{lab.AnswersWithin(sim.Between(2*time.Second, 3*time.Second), time.Second)}
@@ -50,11 +52,12 @@ var entryPoints = []struct {
 		},
 	},
 	{
-		"violation", `failed.*backup: failed.*shrunk to.*To reproduce it: go test`, `smallest/\S+-violation (smallest/\S+-sequence\S* )+`,
+		"violation", `failed.*backup: failed.*shrunk to.*To reproduce it: go test`,
+		`smallest/\S+-violation (smallest/\S+-sequence\S* )+smallest/\S+-throughput smallest/\S+-leaders smallest/\S+-messages `,
 		func(t *testing.T) { lab.Test(t, shortScenario(lab.Backup)) },
 	},
 	{
-		"unknown", `no verdict.*raft: no verdict`, `s-raft-1-sequence s-raft-1-latency `,
+		"unknown", `no verdict.*raft: no verdict`, `s-latency s-sequence ` + secondaryFigures,
 		func(t *testing.T) {
 			s := shortScenario(lab.Raft)
 			s.Schedule = sim.Schedule{sim.Filter{Span: sim.Between(time.Second, 2*time.Second), Types: "vote", Drop: 1}}
