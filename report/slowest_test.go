@@ -17,7 +17,6 @@ import (
 	"quorumlab/lab"
 	"quorumlab/node"
 	"quorumlab/play"
-	"quorumlab/plots"
 	"quorumlab/raft"
 	"quorumlab/rsm"
 )
@@ -126,7 +125,7 @@ func TestComponentColoursMatchFigures(t *testing.T) {
 	for _, part := range choices.Parts {
 		point := study.Point{Y: 1, Low: 1, High: 1, Parts: []study.TimePart{{Name: part.Name, Value: 1}}}
 		panel := study.Panel{X: study.Axis{Names: []string{""}}, Y: study.Axis{Max: 1}, Curves: []study.Curve{{Points: []study.Point{point}}}}
-		svg, err := plots.Charts("", figure.Charts([]study.Panel{panel})...).SVG()
+		svg, err := figure.DrawBreakdown(study.Slide{Panels: []study.Panel{panel}}, "").SVG()
 		require.NoError(t, err)
 		assert.True(t, strings.Contains(string(svg), "fill:"+part.Colour), part.Name)
 	}

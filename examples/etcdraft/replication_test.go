@@ -178,6 +178,41 @@ func electionKilobytes(t *testing.T, p lab.Protocol, moreFaults string) float64 
 	return float64(total) / seeds / 1000
 }
 
+// TestReplicationOfFailedLink checks the manual's table of a failed link between the leader and a
+// follower. It omits etcd's Raft, whose adapter always uses pre-vote.
+func TestReplicationOfFailedLink(t *testing.T) {
+	page := readPage(t)
+	measure := func(i int, more ...string) (changes, gap comparison.Estimate) {
+		settings := "servers=3 leader=S1 rate=100 duration=6s measure-during=faults faults=partition,start=1s,end=5s,side=S1,other=S3"
+		s, err := lab.Scenario{}.With(append(strings.Fields(settings), more...)...)
+		require.NoError(t, err)
+		p, metrics := implementations[i].protocol, []comparison.Measure{comparison.Elections, comparison.LongestGap}
+		results, err := comparison.Study{Scenario: s, Protocols: []lab.Protocol{p}, Measure: metrics, Seeds: 30}.Run(t.Context())
+		require.NoError(t, err, implementations[i].label)
+		return results.At(p, comparison.Elections), results.At(p, comparison.LongestGap)
+	}
+	measureRow := func(i int, more ...string) (changes, gap comparison.Estimate) {
+		changes, gap = measure(i, more...)
+		row := fmt.Sprintf("| %s | %.1f | %.0f ms |", implementations[i].label, changes.Value, gap.Value)
+		t.Log(row)
+		assert.True(t, bytes.Contains(page, []byte(row)), "%s does not contain the row %s", differencesPage, row)
+		return changes, gap
+	}
+	for _, pair := range []struct {
+		raft, paxos int
+		settings    []string
+	}{{raftOurs, paxosOurs, []string{"additions=off"}}, {raftTextbook, paxosTextbook, nil}} {
+		raftChanges, raftGap := measureRow(pair.raft, pair.settings...)
+		paxosChanges, paxosGap := measureRow(pair.paxos, pair.settings...)
+		assert.Greater(t, paxosChanges.Low, raftChanges.High, "%s must change leader more often", implementations[pair.paxos].label)
+		assert.Greater(t, raftGap.Low, paxosGap.High, "%s must have longer outages", implementations[pair.raft].label)
+	}
+	for _, i := range []int{raftOurs, paxosOurs} {
+		changes, _ := measure(i)
+		assert.Zero(t, changes.Value, "%s must keep its leader if the extensions are enabled", implementations[i].label)
+	}
+}
+
 func (c cause) measure(t *testing.T, trigger string) (all estimates) {
 	s, err := lab.Scenario{}.With(strings.Fields(c.settings + " " + trigger)...)
 	require.NoError(t, err)

@@ -83,12 +83,15 @@ func (t *Table) newFinding(kind findingKind, a, b side, comparisons int) *findin
 }
 
 // largestDifferences returns a finding for each protocol that differs from the first protocol, at
-// the position where the difference is largest.
+// the position where the difference is largest. If the difference is reversed at other positions, it
+// also returns the largest of those differences.
 func (t *Table) largestDifferences(m Measure) (all []*finding) {
 	for other := 1; other < len(t.Protocols); other++ {
-		if rows := t.rowsWith(Different, m, other); len(rows) > 0 {
+		isHigher := func(r Row) bool { return r.Differences[other-1].Value > 0 }
+		for rows := t.rowsWith(Different, m, other); len(rows) > 0; {
 			row := largestDifference(rows, other)
 			all = append(all, t.newFinding(ofProtocols, side{row, 0}, side{row, other}, t.plan.comparisons()))
+			rows = slices.DeleteFunc(rows, func(r Row) bool { return isHigher(r) == isHigher(row) })
 		}
 	}
 	return all

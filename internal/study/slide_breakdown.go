@@ -70,16 +70,16 @@ func (t *Table) breakdownSlide(f *finding) (Slide, bool) {
 	return slide, true
 }
 
-// GapStart explains why a response gap contains less failure detection than the time without a leader
+// gapStartNote explains why a response gap contains less failure detection than the time without a leader
 // does, especially at a low request rate.
-const GapStart = "A response gap starts with the first unanswered request, so it omits any earlier failure detection."
+const gapStartNote = "A response gap starts with the first unanswered request, so it omits any earlier failure detection."
 
-// gapStart is like GapStart, but allows for a queue, whose gaps also include stalled consumers.
+// gapStart is like gapStartNote, but allows for a queue, whose gaps also include stalled consumers.
 func (t *Table) gapStart() string {
 	if t.plan.isQueue {
 		return "A response gap starts with the first unanswered request or stalled message, so it omits any earlier failure detection."
 	}
-	return GapStart
+	return gapStartNote
 }
 
 // breakdownWarnings returns the warnings for a slide whose stacked bars show the components of m.

@@ -79,8 +79,8 @@ func TestEachProtocolDifferenceHasKnownCause(t *testing.T) {
 			if strings.HasPrefix(line, threeServers) { // these runs are cheap, and one outage per run is a noisy sample
 				s.Seeds = 40
 			}
-			// Skip follower lag, because every study of it already notes that it is implementation-specific.
-			measures := slices.DeleteFunc(measuresFor(s.Scenario), func(m Measure) bool { return m.name == FollowerLag.name })
+			// Skip follower lag and catch-up time, because their studies already note that they are implementation-specific.
+			measures := slices.DeleteFunc(measuresFor(s.Scenario), func(m Measure) bool { return m.name == FollowerLag.name || m.name == CatchUp.name })
 			left, numbers := differences(t, s, measures, repeats)
 			if len(left) > 0 {
 				t.Log(numbers)

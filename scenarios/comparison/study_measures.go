@@ -52,6 +52,10 @@ var (
 	// FollowerLag is the time-averaged number of committed entries that the slowest member has not
 	// yet applied, even if that member is down. The protocol must report node.Status.Applied.
 	FollowerLag = study.FollowerLag
+	// CatchUp is the longest time from a server's return after a crash, pause or network partition
+	// until it has applied every entry that was committed by then. The protocol must report
+	// node.Status.Applied.
+	CatchUp = study.CatchUp
 )
 
 // Metrics that are available only in queue and log scenarios.

@@ -11,11 +11,11 @@ import (
 
 // DrawView is like Draw, but returns the figure for a distribution or timeline.
 func DrawView(t *study.Table, v study.View, command string) *plots.Figure {
-	return draw(t.SlideOf(v), command, Lines)
+	return draw(t.SlideOf(v), command, lineCharts)
 }
 
-// Lines converts panels with densely sampled curves to line charts without markers.
-func Lines(panels []study.Panel) (charts []plots.Chart) {
+// lineCharts converts panels with densely sampled curves to line charts without markers.
+func lineCharts(panels []study.Panel) (charts []plots.Chart) {
 	for _, p := range panels {
 		chart := plots.Chart{Heading: p.Heading, X: xAxis(p), Y: yAxis(p, panels), Key: p.Key}
 		if p.CutsPeaks {

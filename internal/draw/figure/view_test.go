@@ -14,7 +14,7 @@ import (
 
 func TestAxisWithClippedPeaksHasNoHeadroom(t *testing.T) {
 	y := study.Axis{Max: 400}
-	charts := Lines([]study.Panel{{Y: y, CutsPeaks: true}, {Y: y}})
+	charts := lineCharts([]study.Panel{{Y: y, CutsPeaks: true}, {Y: y}})
 	assert.True(t, charts[0].CutPeaks)
 	assert.Equal(t, 400.0, charts[0].Y.Max)
 	assert.False(t, charts[1].CutPeaks)
@@ -24,7 +24,7 @@ func TestAxisWithClippedPeaksHasNoHeadroom(t *testing.T) {
 
 func TestLowerBoundDoesNotMarkTheOtherSideOfAStep(t *testing.T) {
 	steps := []study.Point{{X: -1, Y: 5}, {X: 0, Y: 5}, {X: 0, Y: 90, AtLeast: true}, {X: 1, Y: 90, AtLeast: true}}
-	curve := Lines([]study.Panel{{Curves: []study.Curve{{Points: steps}}}})[0].Curves[0]
+	curve := lineCharts([]study.Panel{{Curves: []study.Curve{{Points: steps}}}})[0].Curves[0]
 	var marked []float64
 	for _, p := range curve.Points {
 		if slices.Contains(curve.AtLeast, p.X) {
@@ -37,7 +37,7 @@ func TestLowerBoundDoesNotMarkTheOtherSideOfAStep(t *testing.T) {
 func TestUnstablePointIsMarked(t *testing.T) {
 	curves := []study.Curve{{Name: "Raft", Points: []study.Point{{X: 0, Y: 5}, {X: 1, Y: 124, Unstable: true}}}}
 	for want, x := range map[string]study.Axis{">not stabilised<": {}, ">124, not stabilised<": {Names: []string{"a", "b"}}} {
-		svg, err := plots.Slide("", Charts([]study.Panel{{X: x, Curves: curves}})...).SVG()
+		svg, err := plots.Slide("", mainCharts([]study.Panel{{X: x, Curves: curves}})...).SVG()
 		require.NoError(t, err)
 		assert.Equal(t, 1, strings.Count(string(svg), want))
 	}

@@ -40,7 +40,7 @@ func (h *Heartbeats) Sends(e *sim.Event) bool {
 		h.handling[e.Machine] = h.inFlight[e.MessageID]
 		delete(h.inFlight, e.MessageID)
 	case sim.Sent:
-		if !h.handling[e.Machine] || !IsBetweenServers(e) {
+		if !h.handling[e.Machine] || !isBetweenServers(e) {
 			return false
 		}
 		content := describe.Content(e.Message)
@@ -52,8 +52,8 @@ func (h *Heartbeats) Sends(e *sim.Event) bool {
 	return false
 }
 
-// IsBetweenServers reports whether e is a send event for a message from one server to another.
-func IsBetweenServers(e *sim.Event) bool {
+// isBetweenServers reports whether e is a send event for a message from one server to another.
+func isBetweenServers(e *sim.Event) bool {
 	return e.Kind == sim.Sent && isServer(e.Machine) && isServer(e.Peer) && e.Machine != e.Peer
 }
 
@@ -84,7 +84,7 @@ func ObserveTraffic(w *sim.World) *Traffic {
 		switch {
 		case isHeartbeat:
 			t.Heartbeats++
-		case IsBetweenServers(e):
+		case isBetweenServers(e):
 			t.count(e)
 		}
 	}), HeartbeatEvents...)

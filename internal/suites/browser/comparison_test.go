@@ -4,6 +4,7 @@ import (
 	"context"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -65,8 +66,9 @@ func TestComparison(t *testing.T) {
 
 	// The first screen shows where the protocols differ, and then where they are equivalent.
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate("file://"+path))
-	if got := ask[[]string](t, ctx, `[...document.querySelectorAll("h2.prefer, .card h3")].filter(e => e.getBoundingClientRect().bottom < 720).map(e => e.textContent)`); len(got) != 3 || got[0] != "Differences inherent in the protocols" || got[2] != "Where they are equivalent" {
-		t.Errorf("unexpected text on the first screen: %q", got)
+	visible := ask[[]string](t, ctx, `[...document.querySelectorAll("h2.group, .card")].filter(e => e.getBoundingClientRect().bottom < 720).map(e => e.hash ?? e.firstChild.data.trim())`)
+	if want := []string{"Where they differ", "#partitions", "Where they are equivalent", "#cost"}; !slices.Equal(visible, want) {
+		t.Errorf("the first screen shows %q; want %q", visible, want)
 	}
 	shootWhole(t, ctx, "compare-first", "body")
 	if ask[int](t, ctx, `document.querySelectorAll("iframe").length`) > 0 {

@@ -91,6 +91,8 @@ func answers() []answer {
 		{metric: comparison.Bytes, setup: store(10).lasting(length).with("value-size=8192"), low: 2 * 8192, high: 2*8192 + 400},
 		// The lag grows linearly during the crash. The follower needs a heartbeat and a round trip to catch up.
 		{metric: comparison.FollowerLag, setup: short(store(100), followerDown), low: 100 * outage * outage / 2 / maxWindow, high: 100*(outage+0.06)*(outage+0.06)/2/minWindow + 1},
+		// The follower missed the writes of the outage, and must first wait up to a heartbeat for the leader.
+		{metric: comparison.CatchUp, setup: slowFollower("crash,target=S3"), low: 1000 * missedTransferTime, high: 1000 * (missedTransferTime + catchUpDelay)},
 		// Little's law applies to the time from the publish, or from the confirm.
 		{metric: comparison.Backlog, setup: custom(parallel).withConstantDelays().lasting(length), low: 0.95 * 50 * 0.2, high: 50 * (0.2 + 4*roundTrips)},
 		{metric: comparison.Lag, setup: custom(parallel).withConstantDelays().lasting(length), low: 0.95 * 50 * 0.2, high: 50 * (0.2 + 3*roundTrips)},
