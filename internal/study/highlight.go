@@ -87,8 +87,12 @@ func (t *Table) representative(rows, differing []Row) Row {
 }
 
 func (t *Table) newHighlight(row Row) Highlight {
+	place := placeOf(row.at, t.variables(), false)
+	if slices.ContainsFunc(t.variables(), Variable.namesFaults) { // a fault's name may itself contain parentheses
+		place = ", " + t.where(row.at)
+	}
 	h := Highlight{
-		Quantity: capitalisedUnlessPercentile(t.nounOfEstimate(row.Measure)) + placeOf(row.at, t.variables(), false),
+		Quantity: capitalisedUnlessPercentile(t.nounOfEstimate(row.Measure)) + place,
 		Verdict:  row.Differences[0].Verdict, Better: -1,
 	}
 	for protocol, e := range row.measured {

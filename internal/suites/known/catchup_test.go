@@ -47,10 +47,11 @@ func TestCatchUpIsMissingBytesOverBandwidth(t *testing.T) {
 	}
 }
 
-// The messages that arrive during a pause are delivered when it ends, so only their replies are missing.
+// The entries that arrive during a pause are delivered when it ends, but the follower may have to wait
+// for the next heartbeat to learn that the last entry is committed.
 func TestCatchUpAfterPause(t *testing.T) {
 	r := catchUpOf(t, writesEvery50ms().with("faults=%s", fault("pause,target=S3", 1, 2)))
-	r.exactly(comparison.CatchUp, 0, 1000*roundTrips)
+	r.exactly(comparison.CatchUp, 0, 1000*(0.05+latency))
 }
 
 // Without a bandwidth limit, the follower needs at least one message, and at most a heartbeat and a
@@ -69,6 +70,12 @@ func TestCatchUpExcludesSecondAbsence(t *testing.T) {
 	// The follower also misses the writes until its second restart, and may lose the first 100 ms of transfer.
 	transfer := missedTransferTime * (1.1 + absence)
 	catchUpOf(t, s).exactly(comparison.CatchUp, 1000*transfer, 1000*(transfer+0.1+catchUpDelay))
+}
+
+// The cluster has removed S3 by the time it restarts, so S3 never receives the entries that it missed.
+func TestRemovedServerNeedNotCatchUp(t *testing.T) {
+	s := writesEvery50ms().with("faults=%s;membership,at=1200ms,members=S1+S2", fault("crash,target=S3", 1, 2))
+	assert.Equal(t, "no server returned", catchUpOf(t, s).at(comparison.CatchUp).String())
 }
 
 func TestUnfinishedCatchUpIsLowerBound(t *testing.T) {
