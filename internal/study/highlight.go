@@ -14,6 +14,7 @@ import (
 // Highlight is a row of a study of two protocols, in a form that suits an overview of many studies.
 type Highlight struct {
 	Quantity string // the metric and the settings, such as "Median latency with 5 servers"
+	Unit     string
 	Verdict  Verdict
 	Bars     []Bar // one for each protocol
 	// Better is the index of the protocol with the better result, or -1 unless the protocols differ.
@@ -92,13 +93,22 @@ func (t *Table) newHighlight(row Row) Highlight {
 		place = ", " + t.where(row.at)
 	}
 	h := Highlight{
-		Quantity: capitalisedUnlessPercentile(t.nounOfEstimate(row.Measure)) + place,
-		Verdict:  row.Differences[0].Verdict, Better: -1,
+		Quantity: capitalisedUnlessPercentile(t.highlightNoun(row.Measure)) + place,
+		Unit:     t.unitOf(row.Measure), Verdict: row.Differences[0].Verdict, Better: -1,
 	}
 	for protocol, e := range row.measured {
 		h.Bars = append(h.Bars, t.newBar(side{row, protocol}, e))
 	}
 	return h
+}
+
+// highlightNoun is like nounOfEstimate, but never calls a response gap an outage, because a highlight may
+// show the study's fault-free row.
+func (t *Table) highlightNoun(m Measure) string {
+	if m.name == LongestGap.name {
+		return t.labelOf(m)
+	}
+	return t.nounOfEstimate(m)
 }
 
 // newBar formats an estimate with the same precision as the other values in the row of s.
@@ -117,7 +127,7 @@ func (t *Table) newBar(s side, e Estimate) Bar {
 // valuesSentence states the values of a highlight, without a full stop.
 func (t *Table) valuesSentence(row Row, h Highlight) string {
 	values := collect(h.Bars, func(b Bar) string { return b.Text + " for " + t.Protocols[b.Protocol] })
-	return setup.Capitalised(fmt.Sprintf("%sthe %s is %s", t.at(row.at), t.nounOfEstimate(row.Measure), strings.Join(values, " vs. ")))
+	return setup.Capitalised(fmt.Sprintf("%sthe %s is %s", t.at(row.at), t.highlightNoun(row.Measure), strings.Join(values, " vs. ")))
 }
 
 func (t *Table) highlightAgreement(row Row) Highlight {
