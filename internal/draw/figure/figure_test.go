@@ -44,7 +44,7 @@ func TestQuotedMetricMovesToFirstPageInOrder(t *testing.T) {
 		}
 	}
 	var order []string
-	for _, chart := range draw(s, "", Charts).Charts[:6] {
+	for _, chart := range draw(s, "", mainCharts).Charts[:6] {
 		order = append(order, chart.Y.Label+chart.Heading)
 	}
 	assert.Equal(t, []string{"d3", "d5", "d7", "a3", "a5", "a7"}, order)
