@@ -170,6 +170,8 @@ func (c *panel) textOf(b stackedBar) string {
 		text = "≥ " + text
 	case b.isUnstable:
 		text += ", " + unstableText
+	case b.band.isOpen():
+		text += ", " + openText
 	}
 	if b.label == "" || b.label == text {
 		return text

@@ -30,7 +30,7 @@ func csvRows(t *testing.T, f *Figure) (rows []map[string]string) {
 }
 
 func TestCSVExport(t *testing.T) {
-	const header = "chart,curve,x axis,x,y axis,y,low,high,at least,overloaded,unstable,x low,x high\n"
+	const header = "chart,curve,x axis,x,y axis,y,low,high,at least,overloaded,unstable,x low,x high,no upper bound\n"
 	queue := Run{Messages: []Operation{{Call: time.Second, Latency: time.Second / 2, Outcome: OK}, {Call: time.Second, Outcome: OK}}}
 	named := Chart{X: Axis{Label: "x", Names: []string{"a"}}, Y: Axis{Label: "y"}, Curves: []Curve{
 		{Name: "=1+1", Points: []Point{{0, -2}}, Band: []Range{{0, -3, 0.1 + 0.2}}},
@@ -40,15 +40,17 @@ func TestCSVExport(t *testing.T) {
 		AtLeast: []float64{1}, Overloaded: []float64{2}, Unstable: []float64{3}, XBand: []Range{{3, 2.5, 4}},
 	}}}
 	megabytes := Chart{X: Axis{Ticks: []float64{1e6, 4e6}, Labels: []string{"1", "4"}}, Curves: []Curve{{Points: []Point{{2e6, 1}}}}}
+	open := Chart{Curves: []Curve{{Style: Marked, Points: []Point{{1, 2}}, Band: []Range{{1, 1, math.Inf(1)}}}}}
 	steps := Chart{Curves: []Curve{{Points: []Point{{1, 2}, {1, 8}}, Band: []Range{{1, 1, 3}, {1, 7, 9}}}}}
 	for want, f := range map[string]*Figure{
-		",acknowledged: 2,time of acknowledgement (s),1,publish to acknowledgement (ms),0,,,false,false,false,,\n" +
-			",acknowledged: 2,time of acknowledgement (s),1.5,publish to acknowledgement (ms),500,,,false,false,false,,\n": LatencyOverTime(queue),
-		",'=1+1,x,a,y,-2,-3,0.3,false,false,false,,\n":                                                           Charts("", named),
-		"'@h,,,1,,5,,,true,false,false,,\n'@h,,,2,,,,,false,true,false,,\n'@h,,,3,,7,,,false,false,true,2.5,4\n": Charts("", marked),
-		",,,2,,1,,,false,false,false,,\n":                                                                        Charts("", megabytes),
-		",,,1,,2,1,3,false,false,false,,\n,,,1,,8,7,9,false,false,false,,\n":                                     Charts("", steps),
-		"": LatencyOverTime(Run{}),
+		",acknowledged: 2,time of acknowledgement (s),1,publish to acknowledgement (ms),0,,,false,false,false,,,false\n" +
+			",acknowledged: 2,time of acknowledgement (s),1.5,publish to acknowledgement (ms),500,,,false,false,false,,,false\n": LatencyOverTime(queue),
+		",'=1+1,x,a,y,-2,-3,0.3,false,false,false,,,false\n":                                                                       Charts("", named),
+		"'@h,,,1,,5,,,true,false,false,,,false\n'@h,,,2,,,,,false,true,false,,,false\n'@h,,,3,,7,,,false,false,true,2.5,4,false\n": Charts("", marked),
+		",,,2,,1,,,false,false,false,,,false\n":                                                                                    Charts("", megabytes),
+		",,,1,,2,1,3,false,false,false,,,false\n,,,1,,8,7,9,false,false,false,,,false\n":                                           Charts("", steps),
+		",,,1,,2,1,,false,false,false,,,true\n":                                                                                    Charts("", open),
+		"":                                                                                                                         LatencyOverTime(Run{}),
 	} {
 		data, err := f.csv()
 		require.NoError(t, err)

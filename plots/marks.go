@@ -1,6 +1,7 @@
 package plots
 
 import (
+	"image/color"
 	"math"
 	"slices"
 
@@ -35,7 +36,25 @@ func (a arrow) Thumbnail(c *draw.Canvas) {
 	a.draw(*c, look{colour: black}, vg.Point{X: c.Center().X, Y: c.Min.Y}, vg.Point{Y: c.Size().Y})
 }
 
-const unstableText = "not stabilised"
+const (
+	unstableText = "not stabilised"
+	openText     = "no upper bound"
+)
+
+// openMark is the solid arrowhead at the top of an error bar without an upper bound.
+type openMark struct{}
+
+func (openMark) draw(c draw.Canvas, colour color.Color, tip vg.Point) {
+	const halfWidth, length = 4 * point, 8 * point
+	c.FillPolygon(colour, []vg.Point{tip, tip.Add(vg.Point{X: -halfWidth, Y: -length}), tip.Add(vg.Point{X: halfWidth, Y: -length})})
+}
+
+// Thumbnail implements plot.Thumbnailer.
+func (m openMark) Thumbnail(c *draw.Canvas) {
+	x := c.Center().X
+	c.StrokeLine2(draw.LineStyle{Color: black, Width: 1.1}, x, c.Min.Y, x, c.Center().Y)
+	m.draw(*c, black, vg.Point{X: x, Y: c.Max.Y})
+}
 
 // unstableMark is the dotted ring around a point that has not stabilised.
 type unstableMark struct{}
@@ -73,6 +92,9 @@ func (d *drawing) placeMarks(c Curve, x, y scale) {
 		case own.isUnstable && okY:
 			d.unstable = append(d.unstable, at)
 		}
+		if own.band.isOpen() && d.bars {
+			d.open = append(d.open, at)
+		}
 		if own.isAtLeast && !d.crowdsArrow(px, x) {
 			d.atLeast = append(d.atLeast, at)
 		}
@@ -109,6 +131,9 @@ func (d *drawing) plotMarks(c draw.Canvas, p *plot.Plot) {
 			}
 			arrow{headers: i + 1}.draw(c, d.look, from, vg.Point{Y: arrowLength})
 		}
+	}
+	for _, xy := range d.open {
+		openMark{}.draw(c, d.look.colour, d.at(c, p, xy.X, p.Y.Max))
 	}
 	for _, xy := range d.unstable {
 		unstableMark{}.draw(c, d.at(c, p, xy.X, xy.Y), ringRadius)
@@ -150,6 +175,9 @@ func marksLegend(drawings []*drawing) (entries []legendEntry) {
 	}
 	if slices.ContainsFunc(drawings, func(d *drawing) bool { return len(d.unstable) > 0 }) {
 		entries = append(entries, legendEntry{unstableMark{}, unstableText})
+	}
+	if slices.ContainsFunc(drawings, func(d *drawing) bool { return len(d.open) > 0 }) {
+		entries = append(entries, legendEntry{openMark{}, openText})
 	}
 	return entries
 }

@@ -337,6 +337,11 @@ type slowSync struct {
 	seed   uint64 // seeds the fault's random delays
 }
 
+// apply returns the slowed duration of a sync, given a value from s.extra.
+func (s slowSync) apply(took, extra time.Duration) time.Duration {
+	return bounded(float64(float64(took)*s.factor) + float64(extra))
+}
+
 // Stream purposes for disk faults, in addition to those in stream.go. Each random decision is
 // derived from the index of the disk operation, so it doesn't depend on how many other random
 // numbers were generated.
@@ -359,7 +364,7 @@ func (d *disk) syncTime(sync *pendingSync) int64 {
 	took := sync.baseline
 	for _, slow := range sync.slowedBy {
 		s := d.draw(purposeSlowDisk, uint64(sync.number), slow.seed)
-		took = bounded(float64(float64(took)*slow.factor) + float64(slow.extra.sample(&s)))
+		took = slow.apply(took, slow.extra.sample(&s))
 	}
 	return int64(took)
 }

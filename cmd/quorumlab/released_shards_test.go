@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -223,9 +224,31 @@ func checkReleasedStudy(t *testing.T, dir, job string) {
 	require.Equal(t, exitOK, code, note)
 	isSameBuild := strings.Contains(textOf(t, dir+"/"+job+"-1.jsonl"), quorumlab.ID()) // until the source next changes
 	assert.Equal(t, !isSameBuild, strings.Contains(note, "different build"), note)
-	var got struct{ Study struct{ Points any } }
+	var got struct{ Study struct{ Points []map[string]any } }
 	require.NoError(t, json.Unmarshal([]byte(out), &got))
-	requireFields(t, jsonLines(t, dir+"/"+job+"-points.jsonl"), got.Study.Points, dir+"/"+job)
+	want := jsonLines(t, dir+"/"+job+"-points.jsonl")
+	require.Len(t, got.Study.Points, len(want))
+	for i, point := range want {
+		dropCorrectedFields(t, point.(map[string]any), got.Study.Points[i])
+		requireFields(t, point, got.Study.Points[i], fmt.Sprint(dir, "/", job, "/", i))
+	}
+}
+
+// dropCorrectedFields removes the fields of a released percentile that later releases compute differently
+// from the same stored samples. Release 0.17 and earlier omitted a percentile with fewer than five samples
+// beyond it, and otherwise reported the slowest sample if there was no upper confidence bound.
+func dropCorrectedFields(t *testing.T, released, current map[string]any) {
+	isPercentile := strings.HasPrefix(released["measure"].(string), "p")
+	switch {
+	case isPercentile && released["value"] == nil && current["value"] != nil:
+		for _, field := range []string{"value", "low", "high", "atLeast", "seeds", "verdict", "missing", "parts", "overloaded", "unstable"} {
+			delete(released, field)
+		}
+	case current["noUpperBound"] == true:
+		assert.Nil(t, current["high"])
+		delete(released, "high")
+		delete(released, "verdict")
+	}
 }
 
 // A link to a study must keep its configuration, although the resulting numbers may be

@@ -9,7 +9,8 @@ import (
 // Protocol describes this implementation to package lab, and checks it against the rules in Paxos
 // Made Simple.
 var Protocol = lab.Protocol{
-	Name: "textbook",
+	Name:   "textbook",
+	Family: "Textbook Paxos",
 	Server: func(servers []node.ID, machine func() rsm.StateMachine, _ lab.Settings) node.Factory {
 		return func(env node.Env) node.Handler { return New(env, servers, machine()) }
 	},

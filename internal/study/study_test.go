@@ -99,9 +99,10 @@ func TestIncompleteOperationsCountInLatencyTail(t *testing.T) {
 }
 
 func TestPercentileRequiresEnoughOperations(t *testing.T) {
-	table := measured(t, Study{Scenario: lab.Scenario{Duration: time.Second}, Measure: []Measure{p50, p99}, Seeds: 3})
+	p999 := Percentile(99.9)
+	table := measured(t, Study{Scenario: lab.Scenario{Duration: time.Second}, Measure: []Measure{p50, p999}, Seeds: 3})
 	assert.Positive(t, table.At(lab.Raft, p50).Value)
-	assert.True(t, math.IsNaN(table.At(lab.Raft, p99).Value))
+	assert.True(t, math.IsNaN(table.At(lab.Raft, p999).Value))
 	assert.Contains(t, table.String(), "not enough data")
 	_, err := json.Marshal(table.Panels())
 	assert.NoError(t, err)

@@ -133,7 +133,7 @@ func inGrid(byMeasure [][]Panel) (panels []Panel) {
 
 // pointOf converts an estimate to a point for a view. The caller must set X.
 func pointOf(e Estimate) Point {
-	p := Point{Y: Number(e.Value), Low: Number(e.Low), High: Number(e.High), AtLeast: e.AtLeast}
+	p := Point{Y: Number(e.Value), Low: Number(e.Low), High: Number(e.High), AtLeast: e.AtLeast, NoUpperBound: e.hasOpenInterval()}
 	if e.AtLeast || !stats.IsFinite(e.High-e.Low) {
 		p.Low, p.High = Number(math.NaN()), Number(math.NaN())
 	}
@@ -236,6 +236,8 @@ type percentile struct {
 	High    Number  `json:"high"`
 	AtLeast bool    `json:"atLeast"`
 
+	NoUpperBound bool `json:"noUpperBound,omitempty"`
+
 	text string
 }
 
@@ -258,15 +260,35 @@ func (t *Table) distributionRecords(m Measure) (all []distributionRecord) {
 		d := t.distributionAt(m, i/len(t.Protocols), i%len(t.Protocols))
 		r := distributionRecord{pointName: name, Measure: m.name, Unit: t.unitOf(m), Over: over, Count: len(d.sorted)}
 		for _, percent := range percents {
-			p := pointOf(d.quantile(percent / 100))
+			e := d.quantile(percent / 100)
+			p := pointOf(e)
+			if p.NoUpperBound { // unlike a band, a record can contain an open interval
+				p.Low = Number(e.Low)
+			}
 			if !stats.IsFinite(float64(p.Y)) && p.Text != infinite {
 				p.Text = "-"
 			}
-			r.Percentiles = append(r.Percentiles, percentile{percent, p.Y, p.Low, p.High, p.AtLeast, p.Text})
+			r.Percentiles = append(r.Percentiles, percentile{percent, p.Y, p.Low, p.High, p.AtLeast, p.NoUpperBound, p.Text})
 		}
 		all = append(all, r)
 	}
 	return all
+}
+
+// distributionHasOpenInterval reports whether a distribution's table marks any percentile as having no
+// upper confidence bound.
+func (t *Table) distributionHasOpenInterval() bool {
+	if !t.plan.study.Distribution {
+		return false
+	}
+	for _, m := range t.plan.study.distributed() {
+		for _, r := range t.distributionRecords(m) {
+			if slices.ContainsFunc(r.Percentiles, func(p percentile) bool { return p.NoUpperBound }) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // addViews adds the summaries of the distributions and timelines to the fields of a JSON object.

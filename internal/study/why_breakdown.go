@@ -119,7 +119,8 @@ func breakdownOfQuantile(valid []*outcome, total Estimate, q float64) breakdown 
 	// Each run's contribution to a percentile is expressed as a fraction of requests that are
 	// slower. Convert it to milliseconds, using the slope implied by the percentile's confidence
 	// interval.
-	slope := (total.High - total.Low) / (2 * stats.StudentT(confidence, len(valid)-1) * total.standardError)
+	low, high := total.barAt(confidence) // finite even if the percentile has no upper bound
+	slope := (high - low) / (2 * stats.StudentT(confidence, len(valid)-1) * total.standardError)
 	for _, share := range total.bySeed {
 		b.shifts = append(b.shifts, slope*share)
 	}
@@ -166,7 +167,11 @@ func (b breakdown) estimate(parts ...critical.Part) Estimate {
 		halfWidth := stats.StudentT(level, max(degrees, 1)) * e.standardError
 		return value - halfWidth, value + halfWidth
 	}
-	return e.withInterval().between(0, math.Inf(1))
+	e = e.withInterval().between(0, math.Inf(1))
+	if b.total.NoUpperBound {
+		return e.withoutUpperBound()
+	}
+	return e
 }
 
 // split divides a duration into latency components. It represents either the mean or the sum of a

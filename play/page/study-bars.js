@@ -2,7 +2,7 @@
 // Draws a panel of a study as stacked bars: a group for each value, with the protocols side by side.
 
 (() => {
-  const { height, margin, arrowLength, shape, arrow, tickText, verticalAxis, rounded, link, picture } = play.studyMarks;
+  const { height, margin, arrowLength, shape, arrow, openBar, tickText, verticalAxis, rounded, link, picture } = play.studyMarks;
   const letterWidth = 7; // about, in pixels
   const thinnest = 14;
   const widest = 72;
@@ -47,7 +47,7 @@
       return shape("g", {}, shape("text", { class: "small", transform: `translate(${middle + 4},${base}) rotate(-90)` }, point.text));
     }
     const left = middle - width / 2;
-    const top = point.atLeast ? y(point.y) - arrowLength : y(point.high ?? point.y);
+    const top = point.atLeast || point.noUpperBound ? y(point.y) - arrowLength : y(point.high ?? point.y);
     const target = shape("rect", { class: "target", x: left, y: top - 28, width, height: y(point.y) - top + 28, rx: 6 });
     const text = rounded(point.y);
     const total = shape("text", { class: "small", x: middle, y: top - 7, "text-anchor": "middle" }, text.length * letterWidth > width + 8 ? "" : text);
@@ -61,6 +61,8 @@
     const interval = `M${middle},${y(point.low ?? point.y)} h-4 h8 h-4 V${top} h-4 h8`;
     if (point.atLeast) {
       group.append(arrow(false, middle, y(point.y)));
+    } else if (point.noUpperBound) {
+      group.append(openBar(middle, y(point.low ?? point.y), top));
     } else if (!point.unstable) {
       group.append(shape("path", { class: "whisker", d: interval }));
     }

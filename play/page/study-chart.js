@@ -4,7 +4,7 @@
 /** @typedef {{colour: string, dashes: string, hollow: boolean}} StudyLook */
 
 (() => {
-  const { height, margin, arrowLength, shape, arrow, axes, link, picture } = play.studyMarks;
+  const { height, margin, arrowLength, shape, arrow, openBar, axes, link, picture } = play.studyMarks;
   const dashes = ["", "7 5", "16 3", "12 3 5 3"];
   const otherColours = [2, 3, 6, 5]; // black and dots are reserved for formulas
 
@@ -51,7 +51,7 @@
   const hasValue = (point) => point.y !== null;
 
   /** @param {StudyPoint} point */
-  const isStable = (point) => !point.unstable;
+  const hasInterval = (point) => !point.unstable && !point.noUpperBound;
 
   /** @type {(points: StudyPoint[], x: StudyScale, up: (value: number | null) => number) => SVGElement} */
   function band(points, x, up) {
@@ -84,13 +84,14 @@
       const targets = shape("g", { style: look.colour });
       for (const points of stretches(curve.points, hasValue)) {
         if (panel.x.names || points.length === 1) {
-          group.append(...points.filter(isStable).map((p) => shape("line", { class: "bar", x1: across(p), x2: across(p), y1: up(p.low), y2: up(p.high) })));
+          group.append(...points.filter(hasInterval).map((p) => shape("line", { class: "bar", x1: across(p), x2: across(p), y1: up(p.low), y2: up(p.high) })));
         } else {
-          group.append(...stretches(points, isStable).map((stable) => band(stable, x, up)), line(points, look, x, up));
+          group.append(...stretches(points, hasInterval).map((bounded) => band(bounded, x, up)), line(points, look, x, up));
         }
       }
       for (const p of curve.points.filter((point) => point.y !== null || point.overloaded)) {
         const beside = x(p.x) + 20 * side;
+        if (p.noUpperBound) group.append(openBar(across(p), up(p.low), margin.top));
         if (p.y !== null) group.append(marker(look, across(p), up(p.y)));
         if (p.atLeast || p.overloaded) group.append(arrow(p.overloaded, p.y === null ? beside : across(p), up(p.y)));
         targets.append(link(curve, p, null, shape("rect", { class: "target", x: beside - 10, y: up(p.y) - 20, width: 20, height: 40, rx: 6 })));
@@ -175,11 +176,16 @@
 
   /** arrowLegend returns an item for each kind of arrow. @param {StudyPanel[]} panels */
   function arrowLegend(panels) {
-    const bounds = panels.flatMap((panel) => panel.curves).flatMap((curve) => curve.points).filter((p) => p.atLeast || p.overloaded);
-    return [...new Set(bounds.map((p) => p.overloaded))].map((overloaded) => {
+    const points = panels.flatMap((panel) => panel.curves).flatMap((curve) => curve.points);
+    const bounds = points.filter((p) => p.atLeast || p.overloaded);
+    const items = [...new Set(bounds.map((p) => p.overloaded))].map((overloaded) => {
       const sample = shape("svg", { width: 16, height: 16 }, arrow(overloaded, 8, arrowLength + 1));
       return play.make("li", {}, sample, overloaded ? "overloaded" : "at least");
     });
+    if (points.some((p) => p.noUpperBound)) {
+      items.push(play.make("li", {}, shape("svg", { width: 16, height: 16 }, openBar(8, 16, 0)), "no upper bound"));
+    }
+    return items;
   }
 
   play.studyChart = { chart, view, curveLegend, arrowLegend };

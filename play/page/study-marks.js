@@ -14,6 +14,7 @@
  * @property {boolean} atLeast
  * @property {boolean} overloaded
  * @property {boolean} [unstable] whether a percentile has not stabilised, so that it has no error bar
+ * @property {boolean} [noUpperBound] whether a percentile has too few samples for an upper confidence bound
  * @property {string} text
  * @property {string} [name] with its protocol and its settings, in a panel of means
  * @property {string[] | null} settings
@@ -55,6 +56,17 @@
     const tips = overloaded ? [y - arrowLength, y - arrowLength + 6] : [y - arrowLength];
     const heads = tips.map((tip) => `M${x - 5},${tip + 5} l5,-5 l5,5`);
     return shape("path", { class: "bar arrow", fill: "none", d: `M${x},${y} v${-arrowLength} ${heads.join(" ")}` });
+  }
+
+  /**
+   * openBar returns an error bar without an upper bound, which ends in a solid arrowhead.
+   * @param {number} x
+   * @param {number} bottom
+   * @param {number} top
+   */
+  function openBar(x, bottom, top) {
+    const head = shape("path", { fill: "currentColor", d: `M${x},${top} l-5,9 h10 z` });
+    return shape("g", { class: "open" }, shape("path", { class: "bar", d: `M${x},${bottom} V${top + 9}` }), head);
   }
 
   /**
@@ -160,5 +172,5 @@
   const picture = (panel, width, tall, ...children) =>
     shape("svg", { width, height: tall, role: "group", "aria-label": `${panel.y.label} by ${panel.x.label}` }, ...children);
 
-  play.studyMarks = { height, margin, arrowLength, shape, arrow, tickText, verticalAxis, axes, rounded, link, picture };
+  play.studyMarks = { height, margin, arrowLength, shape, arrow, openBar, tickText, verticalAxis, axes, rounded, link, picture };
 })();

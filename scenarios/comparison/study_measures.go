@@ -85,7 +85,7 @@ var (
 
 // Percentile returns the metric for a latency percentile, such as 99.9, computed over the
 // operations of all seeds. Operations without a response are treated as slower than all others. The
-// percentile is reported only if at least five operations lie beyond it. If percent is not strictly
+// percentile is reported only if at least one operation lies beyond it. If percent is not strictly
 // between 0 and 100, the study fails with an error.
 func Percentile(percent float64) Measure { return study.Percentile(percent) }
 

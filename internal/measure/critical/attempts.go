@@ -25,16 +25,18 @@ type candidacies struct {
 	// retries is the set of timeouts at which a candidate merely retransmits its requests, rather
 	// than starting a new attempt.
 	retries map[causal.Index]bool
+	// invitations is the set of calls in which a server campaigned because the leader told it to.
+	invitations map[causal.Index]bool
 }
 
-// attempt is one server's attempt to become leader. It consists of a timeout and every event that
-// the timeout causes, up to the next timeout.
+// attempt is one server's attempt to become leader. It consists of a timeout or an invitation from the
+// leader, and every event that it causes, up to the next timeout.
 type attempt struct {
 	served.Span
 	server node.ID
 	// binds reports whether a real vote request, which can depose a leader, reached another server.
 	binds   bool
-	first   causal.Index // the timeout that started the attempt
+	first   causal.Index // the call that started the attempt
 	reached []node.ID    // machines that handled an event of the attempt, including the candidate
 	// raised is the call in which the candidate raised its term, or none if it sent no real vote
 	// request.
@@ -58,10 +60,10 @@ func (r *Run) electingCall(l Leader) causal.Index {
 
 // chainTo returns the causal chain of handler calls that led to a server becoming leader in the
 // call electing, in chronological order. The chain starts just after the most recent call on a
-// leader or a client.
+// leader or a client, other than a call in which the previous leader voted.
 func (r *Run) chainTo(electing causal.Index) (chain []causal.Index) {
 	for c := electing; c != causal.None && causal.IsServer(r.Calls[c].Machine); c = r.Calls[c].Cause {
-		if r.Calls[c].Leads && c != electing {
+		if r.Calls[c].Leads && c != electing && !r.deliversCandidacy(c) {
 			break
 		}
 		chain = append(chain, c)
@@ -70,8 +72,43 @@ func (r *Run) chainTo(electing causal.Index) (chain []causal.Index) {
 	return chain
 }
 
+func (r *Run) deliversCandidacy(c causal.Index) bool {
+	return r.isFromServer(c) && r.messageOf(&r.Calls[c]).Candidacy
+}
+
+// isFromLeader reports whether call c delivers a message that a leader sent, other than a response to a
+// vote request.
+func (r *Run) isFromLeader(c causal.Index) bool {
+	sender := r.Calls[c].Cause
+	return r.isFromServer(c) && sender != causal.None && r.Calls[sender].Leads && !r.deliversCandidacy(sender)
+}
+
+// findInvitations returns the calls in which a leader's message made a follower request votes, either
+// immediately or after a sync.
+func (r *Run) findInvitations() map[causal.Index]bool {
+	invitations := make(map[causal.Index]bool)
+	for _, m := range r.Messages {
+		if !m.Candidacy || m.PreVote || m.Cause == causal.None {
+			continue
+		}
+		trigger := m.Cause
+		if r.Calls[trigger].Event == sim.Synced {
+			trigger = r.Calls[trigger].Cause
+		}
+		if trigger == causal.None || r.Calls[trigger].Leads || !r.isFromLeader(trigger) {
+			continue
+		}
+		// A slow sync also holds back the requests of any timeout that occurs in the meantime.
+		meanwhile := r.callsOf(m.From, served.Span{Start: r.Calls[trigger].At, End: m.Sent})
+		if !slices.ContainsFunc(meanwhile, func(c causal.Index) bool { return r.Calls[c].Delayed }) {
+			invitations[trigger] = true
+		}
+	}
+	return invitations
+}
+
 func (r *Run) findCandidacies() *candidacies {
-	found := &candidacies{retries: r.findRetries()}
+	found := &candidacies{retries: r.findRetries(), invitations: r.findInvitations()}
 	for _, l := range r.Leaders {
 		chain := r.chainTo(r.electingCall(l))
 		timeout := slices.IndexFunc(chain, func(c causal.Index) bool { return r.Calls[c].Delayed })
@@ -207,7 +244,7 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 	if r.candidacies == nil {
 		r.candidacies = r.findCandidacies()
 	}
-	var timeouts []*attempt
+	var begun []*attempt
 	first, end := r.FirstCallAt(period.Start), r.FirstCallAt(period.End+1)
 	ofCall := make([]*attempt, max(0, end-first))
 	for i := first; i < end; i++ {
@@ -215,9 +252,9 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 		var a *attempt
 		switch {
 		case !causal.IsServer(c.Machine), c.Delayed && c.Leads, r.candidacies.retries[i]:
-		case c.Delayed:
+		case c.Delayed, r.candidacies.invitations[i]:
 			a = &attempt{Span: served.Span{Start: c.At}, server: c.Machine, first: i, raised: causal.None}
-			timeouts = append(timeouts, a)
+			begun = append(begun, a)
 		case c.Event == sim.Synced:
 			if cause := r.causesInElection(i)[0]; cause >= first {
 				a = ofCall[cause-first]
@@ -239,7 +276,7 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 			continue
 		}
 		a := ofCall[m.Cause-first]
-		asks[a] = asks[a] || r.candidacies.opens(&m)
+		asks[a] = asks[a] || r.candidacies.opens(&m) || r.candidacies.invitations[a.first]
 		if !r.candidacies.binds(&m) {
 			continue
 		}
@@ -259,7 +296,7 @@ func (r *Run) attemptsBegunIn(period served.Span) []*attempt {
 			}
 		}
 	}
-	return slices.DeleteFunc(timeouts, func(a *attempt) bool { return !asks[a] })
+	return slices.DeleteFunc(begun, func(a *attempt) bool { return !asks[a] })
 }
 
 // causesInElection returns the cause of a handler call. A sync that had to wait for the previous
@@ -305,54 +342,6 @@ func (r *Run) sentIn(period served.Span) []causal.Message {
 	first, _ := slices.BinarySearchFunc(r.Messages, period.Start, bySending)
 	end, _ := slices.BinarySearchFunc(r.Messages, period.End+1, bySending)
 	return r.Messages[first:max(first, end)]
-}
-
-// startOfElection returns the start time of a successful election. Concurrent candidates take part
-// in the same election, so this is the start of the earliest attempt that was still in progress
-// when the winning attempt began.
-func (r *Run) startOfElection(electing causal.Index, attempts []*attempt) time.Duration {
-	winner := r.Calls[electing].Machine
-	// If a disk was busy, the chain of causes leads through earlier syncs to unrelated events, and
-	// misses the winner's last timeout.
-	winning, previous := r.winningTimeout(r.chainTo(electing)), causal.None
-	for _, a := range attempts {
-		if a.server == winner && a.first < electing {
-			winning = max(winning, a.first)
-		}
-	}
-	for _, a := range attempts {
-		if a.server == winner && a.binds && a.first < winning {
-			previous = a.first
-		}
-	}
-	began := r.Calls[winning].At
-	for _, a := range attempts {
-		// An attempt belongs to an earlier election if the winner had already heard of its term or
-		// competed with it, even if its slow responses are still arriving.
-		isEarlier := a.raised != causal.None && r.happenedBefore(a.raised, winning) || a.first < previous
-		// If a voter times out just as the winner's request arrives, and handles both events in one
-		// batch, the chain of causes leads to that timeout, and the winner's attempt appears to end there.
-		seemsToEnd := a.server == winner && a.End == began
-		isInProgress := a.End > began || seemsToEnd
-		if a.server != r.Calls[winning].Machine && !isEarlier && a.Start < began && isInProgress {
-			return a.Start
-		}
-	}
-	return began
-}
-
-// winningTimeout returns the timeout that started the successful election attempt, given the causal
-// chain of handler calls that led to it. An attempt may use additional timers, so the result is the
-// last timeout before the attempt's first message, such as PreVote.
-func (r *Run) winningTimeout(chain []causal.Index) causal.Index {
-	opened := len(r.candidacies.opening) == 0 // a single-server cluster sends no messages
-	for _, c := range slices.Backward(chain) {
-		if opened && r.Calls[c].Delayed && !r.candidacies.retries[c] {
-			return c
-		}
-		opened = opened || r.isFromServer(c) && r.candidacies.opens(r.messageOf(&r.Calls[c]))
-	}
-	return chain[0]
 }
 
 // failedElection is an election without a winner. Its span extends to the start of the next

@@ -1,7 +1,6 @@
 package critical
 
 import (
-	"slices"
 	"time"
 
 	"quorumlab/internal/measure/served"
@@ -46,6 +45,7 @@ func (r *Run) Outage(gap served.Span) Path {
 		}
 	}
 	r.assignLateFollowers(&p)
+	r.assignStuckDisks(&p)
 	r.assignNoQuorum(&p)
 	return p
 }
@@ -63,6 +63,17 @@ func (r *Run) followWaiting(p *Path, until time.Duration) {
 			p.replace(waiting)
 			covered = waiting.End
 		}
+	}
+}
+
+// assignStuckDisks explains the start of an outage that stuck disks cause before any request reveals it.
+func (r *Run) assignStuckDisks(p *Path) {
+	idle := served.Span{Start: p.Start, End: r.firstAwaited(p.Span)}
+	if without := overlapping(r.Leaderless, idle); len(without) > 0 {
+		idle.End = without[0].Start
+	}
+	for _, stuck := range r.served.Stuck(served.DefaultOutage) {
+		p.assign(stuck.Intersect(idle), Disk, "")
 	}
 }
 
@@ -92,28 +103,9 @@ func (r *Run) WithoutLeader(period served.Span) Path {
 		since = l.At
 	}
 	if since < period.End {
-		rest := served.Span{Start: since, End: period.End}
-		waiting := Path{rest, []Step{{Span: rest}}}
-		r.assignAttempts(&waiting, r.attempts(rest), rest.End)
-		p.Steps = append(p.Steps, waiting.within(period)...)
+		p.Steps = append(p.Steps, r.stillElecting(served.Span{Start: since, End: period.End}).within(period)...)
 	}
 	r.assignNoQuorum(&p)
-	return p
-}
-
-// electing returns the critical path from the given time to the election of leader l. The time
-// spent in the successful election is labelled with the latency component election.
-func (r *Run) electing(since time.Duration, l Leader, election Part) Path {
-	period := served.Span{Start: since, End: l.At}
-	electing := r.electingCall(l)
-	p := r.causesOf(electing, period, l.Leader)
-	if electing == causal.None {
-		return p
-	}
-	attempts := slices.DeleteFunc(r.attempts(period), func(a *attempt) bool { return !r.delays(a, electing, period) })
-	began := r.startOfElection(electing, attempts)
-	r.assignAttempts(&p, attempts, began)
-	p.enclose(served.Span{Start: began, End: l.At}, election)
 	return p
 }
 
@@ -126,18 +118,4 @@ func (r *Run) causesOf(last causal.Index, period served.Span, server node.ID) Pa
 		server = r.Calls[r.Calls[at].Cause].Machine
 	}
 	return w.path(server)
-}
-
-// assignAttempts splits p, up to the given time, into failure detection, which lasts until the
-// first election attempt, and failed elections.
-func (r *Run) assignAttempts(p *Path, attempts []*attempt, until time.Duration) {
-	noticing := Noticing
-	if len(r.Leaders) == 0 || p.Start < r.Leaders[0].At {
-		noticing = FirstTimeout
-	}
-	p.assign(served.Span{Start: p.Start, End: until}, noticing, "")
-	for _, election := range failedElections(attempts, until) {
-		part, detail := r.whyFailed(election)
-		p.assign(election.Span, part, detail)
-	}
 }

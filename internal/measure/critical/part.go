@@ -24,12 +24,12 @@ const (
 // the same components as an operation.
 const (
 	NoQuorum        Part = "no quorum"                  // too few servers are running and connected
-	Noticing        Part = "noticing the failure"       // until the next leader starts an election or is asked to vote
+	Noticing        Part = "noticing the failure"       // until a timeout lets a server campaign, or lets a voter agree
 	FirstTimeout    Part = "first timeout"              // replaces Noticing if the cluster has never had a leader
 	SplitVotes      Part = "split votes"                // elections that competing candidates lost to each other
 	FailedElections Part = "failed elections"           // other elections that produced no lasting leader
 	FailedPreVotes  Part = "failed pre-votes"           // not included in the failed-elections metric
-	Election        Part = "successful election"        // from the winner's first request, including its pre-vote
+	Election        Part = "successful election"        // from the winner's first granted request, including its pre-vote
 	Finding         Part = "clients finding the leader" // until the request that ends the outage reaches the leader
 	FirstWork       Part = "new leader's first work"    // from that request's arrival until its response arrives
 )

@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"reflect"
 	"strings"
 	"time"
 
@@ -63,18 +64,13 @@ func isServer(id node.ID) bool { return id > 0 && id < workload.ClientID(1) }
 type Traffic struct {
 	Sent       []Sending // excludes heartbeats and their responses
 	Heartbeats int
-	Unsized    bool // whether any message did not implement node.Sizer
 }
 
 // Sending records the time and size of a message sent between servers.
 type Sending struct {
 	At    time.Duration
-	Bytes int
+	Bytes int // zero if the message does not implement node.Sizer
 }
-
-// AssumedSize is the size in bytes that the simulator assumes for a message that does not implement
-// node.Sizer.
-const AssumedSize = 64
 
 // ObserveTraffic starts recording the messages sent between the servers in w.
 func ObserveTraffic(w *sim.World) *Traffic {
@@ -92,11 +88,23 @@ func ObserveTraffic(w *sim.World) *Traffic {
 }
 
 func (t *Traffic) count(e *sim.Event) {
-	bytes := AssumedSize
+	sent := Sending{At: e.At}
 	if sizer, ok := e.Message.(node.Sizer); ok {
-		bytes = sizer.Size()
-	} else {
-		t.Unsized = true
+		sent.Bytes = sizer.Size()
 	}
-	t.Sent = append(t.Sent, Sending{e.At, bytes})
+	t.Sent = append(t.Sent, sent)
+}
+
+// Unsized is the set of message types that servers have sent, and that do not implement node.Sizer.
+type Unsized map[reflect.Type]bool
+
+// ObserveUnsized returns a set that grows as the servers in w send messages without a size.
+func ObserveUnsized(w *sim.World) Unsized {
+	types := make(Unsized)
+	w.Observe(sim.ObserverFunc(func(e *sim.Event) {
+		if _, hasSize := e.Message.(node.Sizer); !hasSize && isServer(e.Machine) {
+			types[reflect.TypeOf(e.Message)] = true
+		}
+	}), sim.Sent)
+	return types
 }

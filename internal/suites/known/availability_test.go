@@ -68,13 +68,16 @@ func TestEveryFailoverHasRecoveryTime(t *testing.T) {
 	assert.Contains(t, r.String(), "12 of 12 runs")
 }
 
+// lostAppends stops all writes, but the simulator does not know which messages a protocol needs.
+const lostAppends = "filter,from=all,to=all,types=AppendEntriesReply,drop=1"
+
 func TestAdviceOnSparseRequestsCanBeFollowed(t *testing.T) {
-	s := store(1).withFault("slow-disk,target=all,perSync=2s")
+	s := store(1).withFault(lostAppends).with("check-quorum=off")
 	options := comparison.Study{Seeds: 5}
 	assert.Contains(t, study(t, s, options, comparison.Availability).String(), "rate=100")
 	assert.Contains(t, unwrapped(study(t, s.with("measure-during=faults"), options, comparison.Availability)), "or measure a longer span")
 	options.Vary = comparison.Vary("rate", 1, 2)
-	varied := builtIn("steady").withConstantDelays().withFault("slow-disk,target=all,perSync=2s")
+	varied := builtIn("steady").withConstantDelays().withFault(lostAppends).with("check-quorum=off")
 	assert.Contains(t, unwrapped(study(t, varied, options, comparison.Availability)), "Use higher rates.")
 }
 
@@ -145,16 +148,13 @@ func TestAvailabilityWithSlowResponses(t *testing.T) {
 // them. A study must measure them within three points, or else withhold the value and advise a higher rate.
 func TestOutagesThatOnlyRequestsReveal(t *testing.T) {
 	testflags.OnlySlow(t)
-	const stuckDisks = "slow-disk,target=all,perSync=2s"
 	for name, c := range map[string]struct {
 		setup       func(rate float64) setup
 		maxRecovery float64 // after the end of the fault
 	}{
-		"stuck disks":             {func(rate float64) setup { return store(rate).withFault(stuckDisks) }, retry},
-		"stuck disks, no retries": {func(rate float64) setup { return store(rate).withFault(stuckDisks).with("retries=0") }, retry},
-		"full disks":              {func(rate float64) setup { return store(rate).withFault("full-disk,target=all") }, maxElection + retry},
-		"no majority in ABD":      {func(rate float64) setup { return register(rate).withFault("pause,target=S1+S2") }, retry},
-		"isolated producer":       {func(rate float64) setup { return fastQueue(rate).withFault("partition,side=C1,other=all") }, 2 * retry},
+		"full disks":         {func(rate float64) setup { return store(rate).withFault("full-disk,target=all") }, maxElection + retry},
+		"no majority in ABD": {func(rate float64) setup { return register(rate).withFault("pause,target=S1+S2") }, retry},
+		"isolated producer":  {func(rate float64) setup { return fastQueue(rate).withFault("partition,side=C1,other=all") }, 2 * retry},
 	} {
 		for _, rate := range []float64{1, 5, 20, 100} {
 			t.Run(fmt.Sprint(name, "/", rate), func(t *testing.T) {

@@ -30,14 +30,14 @@ type Value struct {
 func Encode(panelColumn string, points []Point) []byte {
 	rows := [][]string{{
 		panelColumn, "curve", "x axis", "x", "y axis", "y", "low", "high",
-		"at least", "overloaded", "unstable", "x low", "x high",
+		"at least", "overloaded", "unstable", "x low", "x high", "no upper bound",
 	}}
 	for _, p := range points {
 		rows = append(rows, []string{
 			Text(p.Panel), Text(p.Curve), Text(p.X.Axis), p.X.cell(), Text(p.Y.Axis), p.Y.cell(),
 			number(p.Y.Low), number(p.Y.High),
 			strconv.FormatBool(p.AtLeast), strconv.FormatBool(p.Overloaded), strconv.FormatBool(p.Unstable),
-			number(p.X.Low), number(p.X.High),
+			number(p.X.Low), number(p.X.High), strconv.FormatBool(math.IsInf(p.Y.High, 1)),
 		})
 	}
 	return Table(rows)

@@ -9,7 +9,7 @@ import (
 )
 
 // LeastBeyond is the minimum number of samples that must lie beyond a percentile for it to be
-// reported. With fewer samples, the value is mostly noise.
+// reported without a confidence interval. With fewer samples, the value is mostly noise.
 const LeastBeyond = 5
 
 // Highest returns the highest quantile that is meaningful for the given number of operations.
@@ -32,10 +32,12 @@ func Quantile[T time.Duration | float64](sorted []T, q float64) T {
 	return sorted[rank(len(sorted), q)-1]
 }
 
-// Enough reports whether there are enough operations for quantile q to be meaningful.
-func Enough(operations int, q float64) bool {
-	return operations-rank(operations, max(q, 1-q)) >= LeastBeyond
-}
+// Beyond returns the number of operations that lie between quantile q and the nearer end of the sample.
+func Beyond(operations int, q float64) int { return operations - rank(operations, max(q, 1-q)) }
+
+// Enough reports whether there are enough operations for quantile q to be meaningful without a
+// confidence interval.
+func Enough(operations int, q float64) bool { return Beyond(operations, q) >= LeastBeyond }
 
 // Needed returns the minimum number of operations that is [Enough] for quantile q, where 0 < q < 1.
 func Needed(q float64) int { return int(math.Ceil((LeastBeyond - rounding) / min(q, 1-q))) }
