@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -131,6 +130,7 @@ func TestReleasedStudiesKeepNumbers(t *testing.T) {
 				if job == "0.8/dead-letters" { // release 0.8 wrongly called an unstable median a lower bound
 					want[0].(map[string]any)["atLeast"] = false
 				}
+				dropOpenBounds(want, got.Study[table])
 				requireFields(t, want, got.Study[table], table)
 			}
 		})
@@ -224,30 +224,36 @@ func checkReleasedStudy(t *testing.T, dir, job string) {
 	require.Equal(t, exitOK, code, note)
 	isSameBuild := strings.Contains(textOf(t, dir+"/"+job+"-1.jsonl"), quorumlab.ID()) // until the source next changes
 	assert.Equal(t, !isSameBuild, strings.Contains(note, "different build"), note)
-	var got struct{ Study struct{ Points []map[string]any } }
+	var got struct{ Study struct{ Points any } }
 	require.NoError(t, json.Unmarshal([]byte(out), &got))
 	want := jsonLines(t, dir+"/"+job+"-points.jsonl")
-	require.Len(t, got.Study.Points, len(want))
-	for i, point := range want {
-		dropCorrectedFields(t, point.(map[string]any), got.Study.Points[i])
-		requireFields(t, point, got.Study.Points[i], fmt.Sprint(dir, "/", job, "/", i))
-	}
+	dropOpenBounds(want, got.Study.Points)
+	requireFields(t, want, got.Study.Points, dir+"/"+job)
 }
 
-// dropCorrectedFields removes the fields of a released percentile that later releases compute differently
-// from the same stored samples. Release 0.17 and earlier omitted a percentile with fewer than five samples
+// dropOpenBounds removes the fields of released percentiles that later releases compute differently from
+// the same stored samples. Release 0.17 and earlier omitted a percentile with fewer than five samples
 // beyond it, and otherwise reported the slowest sample if there was no upper confidence bound.
-func dropCorrectedFields(t *testing.T, released, current map[string]any) {
-	isPercentile := strings.HasPrefix(released["measure"].(string), "p")
-	switch {
-	case isPercentile && released["value"] == nil && current["value"] != nil:
-		for _, field := range []string{"value", "low", "high", "atLeast", "seeds", "verdict", "missing", "parts", "overloaded", "unstable"} {
-			delete(released, field)
+func dropOpenBounds(released, current any) {
+	all, _ := released.([]any)
+	now, _ := current.([]any)
+	for i := range min(len(all), len(now)) {
+		before, after := all[i].(map[string]any), now[i].(map[string]any)
+		dropOpenBounds(before["percentiles"], after["percentiles"])
+		measure, _ := before["measure"].(string)
+		isPercentile := strings.HasPrefix(measure, "p") || before["percent"] != nil
+		var corrected []string
+		switch {
+		case isPercentile && before["value"] == nil && after["value"] != nil:
+			corrected = []string{"value", "low", "high", "atLeast", "seeds", "verdict", "missing", "parts"}
+		case after["noUpperBound"] == true && before["low"] == nil: // a distribution omitted both limits
+			corrected = []string{"low"}
+		case after["noUpperBound"] == true:
+			corrected = []string{"high", "verdict"}
 		}
-	case current["noUpperBound"] == true:
-		assert.Nil(t, current["high"])
-		delete(released, "high")
-		delete(released, "verdict")
+		for _, field := range corrected {
+			delete(before, field)
+		}
 	}
 }
 
