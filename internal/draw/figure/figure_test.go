@@ -24,7 +24,7 @@ func TestUnstablePercentileIsFlaggedAndHasNoErrorBar(t *testing.T) {
 	require.NoError(t, err)
 
 	lines := strings.Split(string(table.CSV()), "\n")
-	assert.Equal(t, "publish-rate,protocol,measure,unit,value,low,high,at least,seeds,verdict,overloaded,missing,unstable", lines[0])
+	assert.Equal(t, "publish-rate,protocol,measure,unit,value,low,high,at least,seeds,verdict,overloaded,missing,unstable,no upper bound", lines[0])
 	assert.Regexp(t, `^4,.*,false,,false$`, lines[1])
 	assert.Regexp(t, `^19,Raft,p50,ms,[\d.]+,[\d.]+,[\d.]+,false,20,,false,,true$`, lines[2])
 	text, err := table.MarshalJSON()

@@ -54,6 +54,14 @@ func TestTransferHasNoFailureDetection(t *testing.T) {
 	}
 }
 
+// Clients in Virginia already wait while the leader's messages travel to its successor in Japan.
+func TestTransferToDistantServerWaitsForNetwork(t *testing.T) {
+	s := builtIn("steady").lasting(2.5).with("servers=5 regions=cloud leader=VA rate=50 faults=transfer,at=1.5s,target=S5")
+	r := study(t, s, comparison.Study{Seeds: 3, Why: true}, comparison.LongestGap)
+	r.component(comparison.LongestGap, "failure detection", 0, 0)
+	r.component(comparison.LongestGap, "network", 1, 250) // at most one and a half round trips
+}
+
 // The successor receives no votes, so a timeout starts a second election. The outage still
 // begins with a transfer, and not with a failure that the servers had to detect.
 func TestFailedTransferIsFailedElection(t *testing.T) {
