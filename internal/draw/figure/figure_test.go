@@ -25,8 +25,8 @@ func TestUnstablePercentileIsFlaggedAndHasNoErrorBar(t *testing.T) {
 
 	lines := strings.Split(string(table.CSV()), "\n")
 	assert.Equal(t, "publish-rate,protocol,measure,unit,value,low,high,at least,seeds,verdict,overloaded,missing,unstable,no upper bound", lines[0])
-	assert.Regexp(t, `^4,.*,false,,false$`, lines[1])
-	assert.Regexp(t, `^19,Raft,p50,ms,[\d.]+,[\d.]+,[\d.]+,false,20,,false,,true$`, lines[2])
+	assert.Regexp(t, `^4,.*,false,,false,false$`, lines[1])
+	assert.Regexp(t, `^19,Raft,p50,ms,[\d.]+,[\d.]+,[\d.]+,false,20,,false,,true,false$`, lines[2])
 	text, err := table.MarshalJSON()
 	require.NoError(t, err)
 	assert.Regexp(t, `"unstable":false.*"unstable":true`, string(text))
