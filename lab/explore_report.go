@@ -80,6 +80,7 @@ func (c *counterexample) result(command string) *Result {
 	w := c.replay(&outline{result: r})
 	r.recordSubjectOf(c.Failure)
 	r.details.stack = stackOf(c.Failure)
+	r.servers.brokenRule = w.run.brokenRule()
 	// Every check except linearizability fails inside the handler call that violates it, which ends
 	// the run, so the failure was detected at its very end.
 	if r.Failure.Invariant != linearizable {
@@ -153,6 +154,7 @@ func (c *counterexample) replay(w watcher) *replayed {
 			w.afterCall(id, h)
 			return called(id, h)
 		}
+		run.now = shown.Now
 		shown.run = run
 		return run
 	}

@@ -11,6 +11,7 @@ import (
 	"quorumlab/internal/narrative/narrator"
 	"quorumlab/internal/simulation/faultfield"
 	"quorumlab/internal/text/blame"
+	"quorumlab/internal/text/digits"
 	"quorumlab/lab/internal/expect"
 	"quorumlab/lab/internal/schedules"
 	"quorumlab/lab/workload"
@@ -38,6 +39,14 @@ type timelineStyle struct {
 // stepAt returns the number of the exploration step that contains an artificial time.
 func stepAt(at time.Duration) int { return int(at / explore.StepLength) }
 
+// clock formats a point in time as the timeline does.
+func (r reporter) clock(at time.Duration) string {
+	if r.style.inSteps {
+		return fmt.Sprint("step ", stepAt(at))
+	}
+	return digits.Timestamp(at)
+}
+
 // story repeats a failing run and returns a timeline of the events that led to the failure.
 func (r reporter) story() narrator.Story {
 	g, notes := r.causalGraph()
@@ -48,10 +57,8 @@ func (r reporter) storyOf(g *causal.Graph, notes []narrator.Event) narrator.Stor
 	c := r.describeCase()
 	c.Notes = notes
 	c.MaxLines = cmp.Or(r.style.maxLines, maxTimelineLines)
-	if r.style.inSteps {
-		c.Clock = func(at time.Duration) string { return fmt.Sprint("step ", stepAt(at)) }
-		c.InSteps = true
-	}
+	c.InSteps = r.style.inSteps
+	c.BrokenRule = r.narratedRule(g)
 	r.addMessageTimeline(g, &c)
 	if x, _ := r.failedExpectation(); x.asksServers && c.Operations == nil {
 		c.Notes = append(slices.Clip(notes), r.responseEvent(g, x.Rejected))
@@ -87,6 +94,9 @@ func (r reporter) describeCase() narrator.Case {
 		Hosts:     r.Protocol.hosts(),
 		Describe:  entryDescriber(r.plan.Workload),
 		Fault:     r.newFaultDescriber(),
+		Clock:     r.clock,
+
+		ReplicasDisagree: r.replicasDisagree(),
 	}
 	concerned := r.concernedOperations(&c)
 	for _, o := range concerned {

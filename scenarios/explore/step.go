@@ -46,7 +46,7 @@ func (w *world) describeStep(s Step) string {
 		}
 		return text
 	case expiry:
-		return fmt.Sprintf("%s's %s fires", name(s.machine), describeTimer(w.machine(s.machine).TimerName(s.timer), s.timer))
+		return w.machine(s.machine).describeTimer(s.timer) + " fires"
 	case synced:
 		return fmt.Sprintf("%s's disk completes a sync", name(s.machine))
 	case forgetCrash:
@@ -59,10 +59,12 @@ func (w *world) describeStep(s Step) string {
 	return "nothing"
 }
 
-// describeTimer returns a timer's name or, if it has only a number, shows what that number means.
-func describeTimer(name string, t node.Timer) string {
-	if name == describe.Timer(nil, t) {
-		return fmt.Sprintf("unnamed timer, node.Timer(%d),", t)
+// describeTimer returns a phrase such as "S1's election timer". If the timer has only a number, the
+// phrase shows what that number means.
+func (m *machine) describeTimer(t node.Timer) string {
+	timer := m.TimerName(t)
+	if timer == describe.Timer(nil, t) {
+		timer = fmt.Sprintf("unnamed timer, node.Timer(%d),", t)
 	}
-	return name
+	return fmt.Sprintf("%s's %s", name(m.ID()), timer)
 }

@@ -8,7 +8,7 @@ import (
 
 // checkProposal checks a proposal when it first appears in any log.
 func (c *Checker) checkProposal(s *step, sl *slot, p proposal) {
-	b := p.ballot()
+	b, earlier := p.ballot(), len(c.violations)
 	if other := sl.find(func(a *acceptance) bool { return a.isFirm() && a.ballot() == b }); other != nil {
 		c.violate(OneValuePerBallot, advice{}, "%s %s %s in %s with %s, but %s has accepted %s there with the same ballot", s.id, s.verb(b), p, sl, b, other.server, other.proposal)
 	}
@@ -17,6 +17,10 @@ func (c *Checker) checkProposal(s *step, sl *slot, p proposal) {
 	}
 	if chosen := sl.chosen; chosen != nil && b > chosen.ballot() && p.value() != chosen.value() {
 		c.violate(ChosenStays, advice{}, "%s %s %s in %s with %s, although %s chose %s with %s", s.id, s.verb(b), p, sl, b, sl.appendAcceptors(nil, *chosen), *chosen, chosen.ballot())
+	}
+	// These rules constrain the proposer, although an acceptor may be the first to store the proposal.
+	for i := earlier; i < len(c.violations); i++ {
+		c.violations[i].Subject.Culprit = c.leaders[b]
 	}
 }
 

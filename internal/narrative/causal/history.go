@@ -21,6 +21,10 @@ type History struct {
 	Bodies    []node.Message // indexed like Messages
 	Incidents []Incident     // in chronological order
 
+	// CheckedCalls lists the servers' calls for which AfterCall was called. Invariant checkers see the
+	// same series of calls, so they can identify a call by counting.
+	CheckedCalls []Index
+
 	FaultEnds []Incident           // like the FaultBegan incidents, but for the end of each fault
 	Victims   map[string][]node.ID // machines that each fault affected, by the fault's description
 
@@ -190,6 +194,7 @@ func (h *History) AfterCall(id node.ID, handler node.Handler) {
 	if !IsServer(id) || call == None {
 		return
 	}
+	h.CheckedCalls = append(h.CheckedCalls, call)
 	if h.exitedIn == call { // the rest of the call had no effect
 		return
 	}

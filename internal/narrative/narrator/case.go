@@ -25,6 +25,12 @@ type Case struct {
 	Message    *Message    // queue message that the violation is about, or nil
 	Notes      []Event     // events that only the caller can describe, such as a program's output
 
+	// BrokenRule is a violation that the run survived before this failure, or nil.
+	BrokenRule *BrokenRule
+	// ReplicasDisagree specifies that two servers applied different commands. If their logs contain a
+	// [Conflict], the timeline ends there, although the state machines may have diverged only later.
+	ReplicasDisagree bool
+
 	// IsRaft specifies that the protocol is known to be Raft, so that Raft's rules may explain its votes.
 	IsRaft bool
 	// OmitsLogs specifies that the servers' logs are irrelevant, unless Subject contains an index.
@@ -46,6 +52,13 @@ type Case struct {
 	Fault func(sim.Fault) (sentence string, affected []node.ID)
 	// Clock formats a point in time. If it is nil, times are shown in seconds.
 	Clock func(time.Duration) string
+}
+
+// BrokenRule is a handler call that broke a rule of the protocol's paper.
+type BrokenRule struct {
+	Name    string
+	Call    causal.Index
+	Subject blame.Subject // its Culprit must be set
 }
 
 // Topic classifies a failure, and determines where the explanation starts.
@@ -117,6 +130,8 @@ type Story struct {
 	// It is empty if the logs are irrelevant or unknown.
 	Logs  string
 	Index uint64 // log index that the failure is about, or zero
+	// Conflict is the conflict with which the timeline ends if the replicas disagree, or nil.
+	Conflict *Conflict
 	// Message is the Message of the Case.
 	Message *Message
 	// Lacks names the methods that the servers should implement to get a more detailed timeline. It

@@ -21,6 +21,7 @@ type narrator struct {
 	last     causal.Index  // last call that the timeline may include
 	violator causal.Index  // call that violated an invariant, or None
 	indexes  []uint64      // log indexes whose history the timeline shows, most important first
+	conflict *Conflict     // nil unless it explains why the replicas disagree
 
 	steps     map[causal.Index]*step
 	causes    map[*causal.Incident]int // distances of the incidents on which other events depend
@@ -50,6 +51,9 @@ func Tell(g *causal.Graph, c Case) Story {
 	default:
 		n.explainDelay()
 	}
+	if c.BrokenRule != nil {
+		n.explainBrokenRule(c.BrokenRule)
+	}
 	for _, elected := range n.Elections {
 		if c.InSteps && elected <= n.last {
 			n.stepOf(elected, 0)
@@ -62,6 +66,8 @@ func Tell(g *causal.Graph, c Case) Story {
 		Lines:   format(events, omitted),
 		Logs:    n.formatLogs(),
 		Lacks:   n.missingMethods(),
+
+		Conflict: n.conflict,
 	}
 	if len(n.indexes) > 0 {
 		story.Index = n.indexes[0]
@@ -96,8 +102,11 @@ func newNarrator(g *causal.Graph, c Case) *narrator {
 	if c.IsStep {
 		n.violator = n.findViolator()
 	}
-	n.memberships = n.findMemberships()
 	n.words = n.findWords()
+	if c.ReplicasDisagree {
+		n.endAtConflict()
+	}
+	n.memberships = n.findMemberships()
 	n.IsRaft = n.IsRaft || n.sendsRequestVote()
 	n.campaigns = n.findCampaigns()
 	n.voteTypes = n.findVoteTypes()
@@ -122,6 +131,10 @@ func (n *narrator) explainViolation() {
 			n.explainEntry(index, 1+i)
 		}
 	}
+	if n.conflict != nil {
+		n.explainCommit(n.conflict.First, n.conflict.Index, 0)
+		n.explainCommit(n.conflict.Second, n.conflict.Index, 0)
+	}
 	for _, o := range n.Operations {
 		n.explainOperation(o)
 	}
@@ -139,6 +152,31 @@ func (n *narrator) explainViolation() {
 			n.explainSpread(request, 1)
 		}
 	}
+}
+
+// explainBrokenRule shows the call that broke a rule, and the events that led to that call.
+func (n *narrator) explainBrokenRule(rule *BrokenRule) {
+	call := rule.Call
+	before, after := n.StatusBefore(call), n.StatusAfter(call)
+	n.explainCall(call, 0)
+	for _, index := range rule.Subject.Indexes {
+		if !isIdentical(n.entryBefore(call, index), n.Entry(call, index)) {
+			n.explainChange(call, index, 0)
+		}
+		if decided(before) < index && index <= decided(after) {
+			n.explainCommit(call, index, 0)
+		}
+	}
+	n.explainTerm(call)
+	n.stepOf(call, 0).remark("%s breaks the rule %q.", n.name(rule.Subject.Culprit), rule.Name)
+}
+
+// breaksRule reports whether a call violated the invariant that the timeline explains, or its BrokenRule.
+func (n *narrator) breaksRule(call causal.Index) bool {
+	if n.BrokenRule != nil && call == n.BrokenRule.Call {
+		return true
+	}
+	return call == n.violator
 }
 
 // explainMentions explains the responses that contain a value from the violation's text. That is the

@@ -101,7 +101,7 @@ func (n *narrator) describeStep(s *step) (e Event, ok bool) {
 		if !s.showsTrigger && len(s.sent) == 0 {
 			effects = nil
 		}
-		if n.InSteps && effects == nil && n.lostState(s.call) == nil && !n.Elects(s.call) && s.call != n.violator {
+		if n.InSteps && effects == nil && n.lostState(s.call) == nil && !n.Elects(s.call) && !n.breaksRule(s.call) {
 			return e, false
 		}
 	case s.showsTrigger:

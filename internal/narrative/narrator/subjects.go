@@ -95,6 +95,9 @@ func (n *narrator) findIndexes() (indexes []uint64) {
 			}
 		}
 	}
+	if n.conflict != nil {
+		return []uint64{n.conflict.Index}
+	}
 	if conflict := n.findConflict(); conflict != 0 {
 		return []uint64{conflict} // anything that went wrong at later indexes is a consequence
 	}
@@ -144,17 +147,23 @@ func (n *narrator) findConflict() uint64 {
 			return index
 		}
 	}
-	for _, index := range conflicts {
+	return n.preferQuoted(conflicts)
+}
+
+// preferQuoted returns the first of the indexes at which a server decided a command that the violation
+// quotes, or else the first index. It returns zero if there are no indexes.
+func (n *narrator) preferQuoted(indexes []uint64) uint64 {
+	for _, index := range indexes {
 		for _, call := range n.commitsOf(index) {
 			if command := n.Entry(call, index).Command; command != "" && n.isQuoted(command) {
 				return index
 			}
 		}
 	}
-	if len(conflicts) == 0 {
+	if len(indexes) == 0 {
 		return 0
 	}
-	return conflicts[0]
+	return indexes[0]
 }
 
 func (n *narrator) isQuoted(command string) bool {

@@ -54,11 +54,72 @@ func (e *Episode) completeCauses() {
 				continue
 			}
 		}
+		if e.chooseDeposingTerms(a.arrivals) {
+			continue
+		}
 		if !slices.ContainsFunc(a.looseEnds(), draw) {
 			e.freeze(a)
 			return
 		}
 	}
+}
+
+// chooseDeposingTerms adds the messages that spread each term that deposes a leader in one of the drawn
+// deliveries, back to the timeout that began the term. It reports whether it added any.
+//
+// The election for that term may have failed, so that no level of detail would otherwise select it.
+func (e *Episode) chooseDeposingTerms(arrivals map[causal.Index]*message) (added bool) {
+	for _, call := range slices.Sorted(maps.Keys(arrivals)) {
+		if !e.Calls[call].Leads || e.LeadsAfter(call) {
+			continue
+		}
+		carriers, began := e.spreadOfTerm(arrivals[call])
+		for _, m := range carriers {
+			if positionOf(m.Cause) < e.start || arrivals[m.Received] == m || e.chosen[m] >= causing {
+				continue
+			}
+			if e.Campaigns(m) {
+				e.chooseRound(m, causing)
+			} else {
+				e.choose(m, causing)
+			}
+			added = true
+		}
+		if began != causal.None && positionOf(began) >= e.start && e.marks[began] == NoMark {
+			e.mark(began, Timeout)
+			added = true
+		}
+	}
+	return added
+}
+
+// spreadOfTerm returns the messages that carried a term to the sender of m, latest first, if that term is
+// new to the receiver. It also returns the timeout that began the term, or None.
+func (r *run) spreadOfTerm(m *message) (carriers []*message, began causal.Index) {
+	term := r.StatusAfter(m.Cause).Term
+	if term <= r.StatusBefore(m.Received).Term {
+		return nil, causal.None
+	}
+	for r.StatusAfter(m.Cause).Term == term {
+		origin := r.Origin(r.entersTerm(m.Cause))
+		if r.Calls[origin].Event == sim.Expired {
+			return carriers, origin
+		}
+		m = r.Deliveries[origin]
+		if m == nil || !m.BetweenServers() || m.From == m.To {
+			break
+		}
+		carriers = append(carriers, m)
+	}
+	return carriers, causal.None
+}
+
+// entersTerm returns the call in which a server moved to the term that it has after the given call.
+func (r *run) entersTerm(call causal.Index) causal.Index {
+	for r.Calls[call].Event != sim.Started && r.StatusBefore(call).Term == r.StatusAfter(call).Term {
+		call = r.Calls[call].Before
+	}
+	return call
 }
 
 // freeze removes the optional events that the entire episode does not draw, so that no page does.

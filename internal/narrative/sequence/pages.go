@@ -142,13 +142,18 @@ func pageBreaks(columns []*Column) (positions []position) {
 }
 
 // DropStart removes the first columns of an episode, about a fifth of them. It is the last resort
-// for an episode that needs too many slides, and reports whether there was anything to remove.
-func (e *Episode) DropStart() bool {
+// for an episode that needs too many slides, and reports whether there was anything to remove. If
+// keepsCited is true, it keeps the events that the summaries of a violation cite.
+func (e *Episode) DropStart(keepsCited bool) bool {
 	breaks := pageBreaks(e.Panel(Page{}).Columns)
-	if len(breaks) == 0 || breaks[len(breaks)/5] <= e.start {
+	breaks = breaks[:min(len(breaks), len(breaks)/5+1)]
+	if keepsCited {
+		breaks = slices.DeleteFunc(breaks, func(p position) bool { return p > e.firstCited() })
+	}
+	if len(breaks) == 0 || breaks[len(breaks)-1] <= e.start {
 		return false
 	}
-	e.start = breaks[len(breaks)/5]
+	e.start = breaks[len(breaks)-1]
 	e.Truncated = true
 	e.sortedSteps = nil
 	// An election or a commit is only marked together with its entire quorum.

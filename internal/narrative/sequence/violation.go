@@ -58,6 +58,11 @@ func (e *Episode) selectViolation(from time.Duration) bool {
 		}
 		e.chooseLastCall(violator)
 	}
+	if rule := v.BrokenRule; rule != nil && rule.Call <= last {
+		e.chooseLastCall(rule.Call)
+		lines := []Line{{Bold: e.Hosts.Of(rule.Subject.Culprit) + " breaks"}, {Bold: "the rule"}}
+		e.addNotice(notice{kind: ViolationColumn, position: positionAfter(rule.Call), at: e.Calls[rule.Call].At, lines: lines})
+	}
 	if v.Limit > 0 && v.Deadline < v.At {
 		lines := []Line{{Bold: "Deadline"}, {Bold: "missed"}, {Plain: "(" + digits.Duration(v.Limit) + ")"}}
 		e.addNotice(notice{kind: FaultColumn, position: positionBefore(e.FirstCallAt(v.Deadline)), at: v.Deadline, lines: lines})
@@ -70,7 +75,25 @@ func (e *Episode) selectViolation(from time.Duration) bool {
 }
 
 // violatingCall returns the last call up to the time of the violation.
-func (r *run) violatingCall() causal.Index { return max(r.FirstCallAt(r.Violation.At+1)-1, 0) }
+func (r *run) violatingCall() causal.Index {
+	if conflict := r.Violation.Conflict; conflict != nil {
+		return conflict.Second
+	}
+	return max(r.FirstCallAt(r.Violation.At+1)-1, 0)
+}
+
+// firstCited returns the position of the first call that the summaries of the violation cite, or the
+// end of the episode if they cite only the violation itself.
+func (e *Episode) firstCited() position {
+	first := e.end
+	if v := e.Violation; v != nil && v.Conflict != nil {
+		first = min(first, positionOf(v.Conflict.First))
+	}
+	if v := e.Violation; v != nil && v.BrokenRule != nil {
+		first = min(first, positionOf(v.BrokenRule.Call))
+	}
+	return first
+}
 
 // chooseLastCall adds the call that violated an invariant, and the round that triggered it.
 func (e *Episode) chooseLastCall(last causal.Index) {

@@ -3,6 +3,7 @@
 package blame
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -20,6 +21,10 @@ type Subject struct {
 	Requests []Request
 	Messages []Message
 	At       time.Duration // time of the last event that matters; zero if the checker has no clock
+
+	// Culprit is the server that broke a rule, if the violation only came to light in another server's
+	// handler call. Otherwise, it may be zero.
+	Culprit node.ID
 
 	// SameCommand reports that the violation contrasts two log entries that contain the same command.
 	// Such entries break a rule, but do not show the harm.
@@ -47,6 +52,7 @@ func (s *Subject) Add(other Subject) {
 	s.Requests = union(s.Requests, other.Requests)
 	s.Messages = union(s.Messages, other.Messages)
 	s.At = max(s.At, other.At)
+	s.Culprit = cmp.Or(s.Culprit, other.Culprit)
 	s.SameCommand = s.SameCommand || other.SameCommand
 }
 
