@@ -131,6 +131,7 @@ step_planted-bugs() {
 	quorumlab bugs dead-letter-not-atomic reset-to-latest
 	quorumlab bugs kafka-late-commit
 	quorumlab bugs fsync-retry-believed --set theme=syncs
+	go test ./scenarios/planted -count 1 -run TestDisagreementReports -reports -timeout 30m
 }
 
 # The searches for rare safety bugs and stalls find none: recovery from multiple faults, long delays, and tiny limits.

@@ -1,7 +1,9 @@
 package explore_test
 
 import (
+	"errors"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -39,3 +41,39 @@ type anything struct{}
 
 func (anything) Sent(explore.Letter) error          { return nil }
 func (anything) Called(node.ID, node.Handler) error { return nil }
+
+// sleeper has one timer. The late server pings the early one, which records whether its timer has fired.
+type sleeper struct {
+	env             node.Env
+	fired, isPinged bool
+}
+
+func (s *sleeper) Start()                        { s.env.SetTimer(0, time.Duration(s.env.ID())*time.Second) }
+func (s *sleeper) Receive(node.ID, node.Message) { s.isPinged = true }
+func (s *sleeper) Synced(node.Sync, error)       {}
+func (s *sleeper) TimerName(node.Timer) string   { return "alarm" }
+
+func (s *sleeper) Timeout(node.Timer) {
+	s.fired = true
+	if s.env.ID() == 2 {
+		s.env.Send(1, "ping")
+	}
+}
+
+// noPings is a checker that fails when a sleeper is pinged after its timer has fired.
+type noPings struct{ anything }
+
+func (noPings) Called(_ node.ID, h node.Handler) error {
+	if s := h.(*sleeper); s.fired && s.isPinged {
+		return errors.New("pinged")
+	}
+	return nil
+}
+
+func TestStepNamesOverdueTimers(t *testing.T) {
+	boot := func(env node.Env) node.Handler { return &sleeper{env: env} }
+	s := explore.System{Exchanges: true, Connected: true, Machines: []node.Factory{boot, boot}}
+	s.Judge = func() explore.Judge { return noPings{} }
+	r := explore.Search(s, explore.Bounds{Depth: 1})
+	require.Equal(t, []string{"S2's alarm fires. S1's alarm is overdue, so it also fires"}, r.Schedule)
+}
