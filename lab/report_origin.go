@@ -64,8 +64,8 @@ func (r reporter) replicasDisagree() bool {
 
 // withConflict replaces the checker's description of a ReplicasAgree violation in text with the
 // conflict that the timeline explains. The checker sees only the writes that reach the state machines,
-// which may differ merely because of an earlier conflict. If the logs show no conflict, withConflict
-// returns text unchanged.
+// which may differ merely because of an earlier conflict. If the logs are unknown or do not explain the
+// violation, withConflict returns text unchanged.
 func (r reporter) withConflict(text string) string {
 	if !r.replicasDisagree() {
 		return text

@@ -115,6 +115,6 @@ func TestDisagreementIsReportedAsLogConflict(t *testing.T) {
 		table := reporterOf(r).story().Logs
 		assert.Contains(t, table, "Logs at "+stated[8])
 		assert.Contains(t, table, "*"+stated[6])
-		assert.Contains(t, table, fmt.Sprintf("At %s, %s had x←old %s as %s in %s.", stated[5], stated[4], stated[3], verb, entry))
+		assert.Contains(t, table, fmt.Sprintf("On %s, %s was %s as x←old %s at %s.", stated[4], entry, verb, stated[3], stated[5]))
 	}
 }

@@ -155,6 +155,7 @@ func checkDisagreement(t *testing.T, b planted.Bug) {
 
 var (
 	logConflict = regexp.MustCompile(`^Replicas Agree: (\w+ (\d+)) is (\w+) as (.+) on (S\d+) at (\S+ s), but as (.+) on (S\d+) at (\S+ s)\.`)
+	divergence  = regexp.MustCompile(`(S\d+) applies "([^"]+)" from (\w+ \d+) at (\S+ s)`)
 	quoted      = regexp.MustCompile(`"([^"]+)"`)
 	wrappedLine = regexp.MustCompile(`\n {10,}`)
 )
@@ -170,22 +171,27 @@ func checkReport(t *testing.T, r *lab.Result) {
 	assert.True(t, strings.HasPrefix(r.DescribeViolation(), strings.TrimSuffix(first, ".")), "the saved report must start with the same line")
 
 	diagram := diagramOf(t, r)
-	run := diagram.Runs[0]
-	assert.Equal(t, first, run.Violation.Summary)
+	assert.Equal(t, first, diagram.Runs[0].Violation.Summary)
+	slides := slide.Layout(diagram)
 	stated := logConflict.FindStringSubmatch(first)
-	var index uint64
-	if stated != nil {
-		index, _ = strconv.ParseUint(stated[2], 10, 64)
+	if stated == nil { // the logs agree, but a server skipped or repeated a command
+		applications := divergence.FindAllStringSubmatch(first, -1)
+		require.Len(t, applications, 2)
+		for _, a := range applications {
+			server, value, entry, at := a[1], regexp.QuoteMeta(a[2]), a[3], a[4]
+			assert.Regexp(t, fmt.Sprintf(`%s  .*%s applies %s .*from %s\.`, at, server, value, entry), timeline)
+			assert.Regexp(t, fmt.Sprintf(`(?s)%s\b.*%s.*%s`, entry, server, value), table)
+			assert.Contains(t, labelsIn(slides), []sequence.Line{{Bold: server + " applies"}, {Plain: a[2]}, {Plain: entry}})
+		}
+		return
 	}
-	cells, points := drawnIn(slide.Layout(diagram), index)
+	index, err := strconv.ParseUint(stated[2], 10, 64)
+	require.NoError(t, err)
+	cells, points := drawnIn(slides, index)
 	for _, value := range quoted.FindAllStringSubmatch(first, 2) {
 		assert.Contains(t, timeline, value[1])
 		assert.Contains(t, table, value[1])
 		assert.Contains(t, cells, value[1])
-	}
-	if stated == nil { // the logs agree, but a server skipped or repeated a command
-		assert.Contains(t, first, "write number")
-		return
 	}
 	entry, verb := stated[1], stated[3]
 	assert.Regexp(t, `(?s)^`+stated[9]+`.*`+entry+`\b`, table)
@@ -196,8 +202,8 @@ func checkReport(t *testing.T, r *lab.Result) {
 	}
 }
 
-// drawnIn returns the commands that the slides' logs show at index, or at any index if it is zero. It also
-// returns the events on the lifelines, in the form "S1 at 0.250 s".
+// drawnIn returns the commands that the slides' logs show at index. It also returns the events on the
+// lifelines, in the form "S1 at 0.250 s".
 func drawnIn(slides []*slide.Slide, index uint64) (commands, points []string) {
 	for _, s := range slides {
 		p := s.Panels[0]
@@ -208,7 +214,7 @@ func drawnIn(slides []*slide.Slide, index uint64) (commands, points []string) {
 		for _, logs := range shown {
 			for row := range maps.Values(logs.Cells) {
 				for i, cell := range row {
-					if index == 0 || logs.Indexes[i] == index {
+					if logs.Indexes[i] == index {
 						commands = append(commands, cell.Command)
 					}
 				}
@@ -219,6 +225,16 @@ func drawnIn(slides []*slide.Slide, index uint64) (commands, points []string) {
 		}
 	}
 	return commands, points
+}
+
+// labelsIn returns the labels above the slides' columns.
+func labelsIn(slides []*slide.Slide) (labels [][]sequence.Line) {
+	for _, s := range slides {
+		for _, c := range s.Panels[0].Columns {
+			labels = append(labels, c.Top)
+		}
+	}
+	return labels
 }
 
 // diagramCapture is a renderer that only keeps the diagram that it receives.

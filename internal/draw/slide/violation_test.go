@@ -1,6 +1,7 @@
 package slide
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"quorumlab/examples/textbookpaxos"
 	"quorumlab/examples/textbookraft"
+	"quorumlab/internal/narrative/causal"
 	"quorumlab/internal/narrative/sequence"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -76,26 +78,34 @@ func TestDiagramShowsElectionThatDeposesLeader(t *testing.T) {
 			run := diagramOf(t, r).Runs[0]
 			for detail := sequence.Everything; detail <= sequence.Minimal; detail++ {
 				var arrows []*sequence.Arrow
-				for _, c := range sequence.NewSelector(run, 0).Episode(detail).Panel(sequence.Page{}).Columns {
+				p := sequence.NewSelector(run, 0).Episode(detail).Panel(sequence.Page{})
+				for _, c := range p.Columns {
 					arrows = slices.Concat(arrows, c.Requests, c.Responses)
 				}
-				for _, a := range arrows {
-					if a.Received == nil || a.Sent == nil || !run.Calls[a.Received.Call].Leads || run.LeadsAfter(a.Received.Call) {
+				name := fmt.Sprintf("%s, seed %d, detail %d", run.Name, seed+1, detail)
+				for _, at := range p.Points {
+					if at.Call == causal.None || !run.Calls[at.Call].Leads || run.LeadsAfter(at.Call) {
 						continue
 					}
 					deposed++
-					term := run.StatusAfter(a.Sent.Call).Term
-					explainsTerm := func(other *sequence.Arrow) bool {
-						if other.From == a.From && other.Sent != nil && run.StatusAfter(other.Sent.Call).Role == node.CandidateRole {
-							return run.StatusAfter(other.Sent.Call).Term == term
-						}
-						return other.To == a.From && other.Received != nil &&
-							run.StatusBefore(other.Received.Call).Term < term && run.StatusAfter(other.Received.Call).Term == term
-					}
-					assert.True(t, slices.ContainsFunc(arrows, explainsTerm), "%s, seed %d, detail %d", run.Name, seed+1, detail)
+					i := slices.IndexFunc(arrows, func(a *sequence.Arrow) bool { return a.Received == at })
+					require.GreaterOrEqual(t, i, 0, "%s: no arrow deposes the leader", name)
+					assert.True(t, showsSourceOfTerm(run, arrows, run.Deliveries[at.Call]), name)
 				}
 			}
 		}
 	}
 	assert.GreaterOrEqual(t, deposed, 16)
+}
+
+// showsSourceOfTerm reports whether the sender of m is a candidate or a leader, or else one of the arrows
+// gives the sender its term.
+func showsSourceOfTerm(run *sequence.Run, arrows []*sequence.Arrow, m *causal.Journey) bool {
+	sender := run.StatusAfter(m.Cause)
+	return sender.Role != node.FollowerRole || slices.ContainsFunc(arrows, func(a *sequence.Arrow) bool {
+		if a.To != m.From || a.Received == nil {
+			return false
+		}
+		return run.StatusBefore(a.Received.Call).Term < sender.Term && run.StatusAfter(a.Received.Call).Term == sender.Term
+	})
 }

@@ -27,7 +27,7 @@ type Case struct {
 
 	// BrokenRule is a violation that the run survived before this failure, or nil.
 	BrokenRule *BrokenRule
-	// ReplicasDisagree specifies that two servers applied different commands. If their logs contain a
+	// ReplicasDisagree specifies that two servers applied different commands. If their logs show a
 	// [Conflict], the timeline ends there, although the state machines may have diverged only later.
 	ReplicasDisagree bool
 

@@ -11,7 +11,7 @@
 //
 //	steps.go      a handler call depends on the message that triggered it
 //	entries.go    a log entry depends on the calls that stored, committed, replaced or lost it
-//	conflict.go   a disagreement between replicas depends on two decisions for one log index
+//	conflict.go   a disagreement between replicas depends on two conflicting decisions
 //	elections.go  a leader depends on the votes that elected it
 //	state.go      a server's state depends on its last restart and snapshot
 //	requests.go   a response depends on the request and on the responder's state

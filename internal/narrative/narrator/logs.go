@@ -16,7 +16,7 @@ import (
 func (n *narrator) formatLogs() string {
 	next := n.FirstCallAt(n.At + 1)
 	if n.conflict != nil { // a later call at the same instant may already hide the conflict
-		next = n.conflict.Second + 1
+		next = n.conflict.Second.Call + 1
 	}
 	var last uint64
 	for id := range n.ServerIDs() {
@@ -45,7 +45,7 @@ func (n *narrator) formatLogs() string {
 	for line := range strings.Lines(b.String()) {
 		lines = append(lines, strings.TrimRight(line, " \n"))
 	}
-	return strings.Join(append(lines, n.describeHiddenDecision(next)...), "\n")
+	return strings.Join(append(lines, n.describeHiddenDecisions(next)...), "\n")
 }
 
 // chooseColumns returns the indexes that the violation is about, or else the first index at which the

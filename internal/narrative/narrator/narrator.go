@@ -132,8 +132,7 @@ func (n *narrator) explainViolation() {
 		}
 	}
 	if n.conflict != nil {
-		n.explainCommit(n.conflict.First, n.conflict.Index, 0)
-		n.explainCommit(n.conflict.Second, n.conflict.Index, 0)
+		n.explainConflict()
 	}
 	for _, o := range n.Operations {
 		n.explainOperation(o)

@@ -96,7 +96,13 @@ func (n *narrator) findIndexes() (indexes []uint64) {
 		}
 	}
 	if n.conflict != nil {
-		return []uint64{n.conflict.Index}
+		add(n.conflict.Second.Index, n.conflict.First.Index)
+		if !n.conflict.IsInLog() { // another copy of a command shows that a client retried it
+			for _, request := range n.namedRequests() {
+				add(n.entriesOf(request)...)
+			}
+		}
+		return indexes
 	}
 	if conflict := n.findConflict(); conflict != 0 {
 		return []uint64{conflict} // anything that went wrong at later indexes is a consequence

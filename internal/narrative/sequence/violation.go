@@ -1,6 +1,8 @@
 package sequence
 
 import (
+	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"quorumlab/internal/narrative/causal"
 	"quorumlab/internal/narrative/narrator"
 	"quorumlab/internal/text/digits"
+	"quorumlab/internal/text/names"
 	"quorumlab/sim"
 )
 
@@ -58,10 +61,13 @@ func (e *Episode) selectViolation(from time.Duration) bool {
 		}
 		e.chooseLastCall(violator)
 	}
+	if v.Conflict != nil && !v.Conflict.IsInLog() {
+		e.labelApplications(v.Conflict)
+	}
 	if rule := v.BrokenRule; rule != nil && rule.Call <= last {
 		e.chooseLastCall(rule.Call)
 		lines := []Line{{Bold: e.Hosts.Of(rule.Subject.Culprit) + " breaks"}, {Bold: "the rule"}}
-		e.addNotice(notice{kind: ViolationColumn, position: positionAfter(rule.Call), at: e.Calls[rule.Call].At, lines: lines})
+		e.addNotice(notice{kind: ViolationColumn, position: positionOf(rule.Call), at: e.Calls[rule.Call].At, lines: lines})
 	}
 	if v.Limit > 0 && v.Deadline < v.At {
 		lines := []Line{{Bold: "Deadline"}, {Bold: "missed"}, {Plain: "(" + digits.Duration(v.Limit) + ")"}}
@@ -74,10 +80,25 @@ func (e *Episode) selectViolation(from time.Duration) bool {
 	return true
 }
 
-// violatingCall returns the last call up to the time of the violation.
+// labelApplications labels the calls in which two servers apply different commands. Their logs agree, so
+// the logs would not show the conflict.
+func (e *Episode) labelApplications(c *narrator.Conflict) {
+	const maxLength = 24
+	for _, d := range c.Decisions() {
+		lines := []Line{
+			{Bold: e.Hosts.Of(e.MachineOf(d.Call)) + " applies"},
+			{Plain: names.Truncate(e.DescribeCommand([]byte(d.Entry.Command)), maxLength)},
+			{Plain: fmt.Sprint(cmp.Or(e.Legend.Words.Entry, "index"), " ", d.Index)},
+		}
+		e.addNotice(notice{kind: NoteColumn, position: positionOf(d.Call), at: e.Calls[d.Call].At, lines: lines})
+	}
+}
+
+// violatingCall returns the call that completes the conflict between two replicas, or else the last call
+// up to the time of the violation.
 func (r *run) violatingCall() causal.Index {
 	if conflict := r.Violation.Conflict; conflict != nil {
-		return conflict.Second
+		return conflict.Second.Call
 	}
 	return max(r.FirstCallAt(r.Violation.At+1)-1, 0)
 }
@@ -87,7 +108,7 @@ func (r *run) violatingCall() causal.Index {
 func (e *Episode) firstCited() position {
 	first := e.end
 	if v := e.Violation; v != nil && v.Conflict != nil {
-		first = min(first, positionOf(v.Conflict.First))
+		first = min(first, positionOf(v.Conflict.First.Call))
 	}
 	if v := e.Violation; v != nil && v.BrokenRule != nil {
 		first = min(first, positionOf(v.BrokenRule.Call))

@@ -21,6 +21,7 @@ type Subject struct {
 	Requests []Request
 	Messages []Message
 	At       time.Duration // time of the last event that matters; zero if the checker has no clock
+	Since    time.Duration // time of the first such event, or zero if it is unknown
 
 	// Culprit is the server that broke a rule, if the violation only came to light in another server's
 	// handler call. Otherwise, it may be zero.
@@ -52,6 +53,7 @@ func (s *Subject) Add(other Subject) {
 	s.Requests = union(s.Requests, other.Requests)
 	s.Messages = union(s.Messages, other.Messages)
 	s.At = max(s.At, other.At)
+	s.Since = cmp.Or(s.Since, other.Since)
 	s.Culprit = cmp.Or(s.Culprit, other.Culprit)
 	s.SameCommand = s.SameCommand || other.SameCommand
 }

@@ -56,6 +56,7 @@ type step struct {
 	position
 	command string
 	result  string
+	at      time.Duration       // of the first application
 	by      []*replicas.Replica // replicas that applied the command, until it is durable on one of them
 }
 
@@ -120,6 +121,7 @@ func (c *Checker) AfterCall(id node.ID, h node.Handler) {
 		first, second := c.differs[0], c.differs[1]
 		subject := blame.Servers(first.by[0].Server, second.by[0].Server)
 		subject.Commands = []string{first.command, second.command}
+		subject.Since = first.at
 		c.violate(id, ReplicasAgree, "%s", blame.Argument{Value: c.explain(first, second), Subject: subject})
 		if _, hasLeader := h.(node.Leader); isFirst && c.Broken != nil && !hasLeader {
 			c.Broken.Detail += "\nIf this protocol does not guarantee a total order, set NoLeader in its Guarantees."
@@ -241,7 +243,7 @@ func (m *trackedMachine) Apply(command []byte) []byte {
 		other.by = append(other.by, m.replica)
 		m.checker.next[m.history] = other
 	case other.isLost():
-		m.checker.next[m.history] = step{reached, string(command), string(result), []*replicas.Replica{m.replica}}
+		m.checker.next[m.history] = step{reached, string(command), string(result), m.checker.world.Now(), []*replicas.Replica{m.replica}}
 	default:
 		m.recordConflict(other, command, result)
 	}
