@@ -76,7 +76,8 @@ func (b *builder) newAudit() *audit {
 	start := b.logsAt
 	for _, c := range b.panel.Columns {
 		if c.Logs != nil {
-			a.follow(start, c.position)
+			// These logs show the later changes, of which a folded series of operations has thousands.
+			a.follow(start, a.afterLastMessage(c.position))
 			a.reset(c.Logs.Sampled)
 			start = c.position
 		}
@@ -87,6 +88,21 @@ func (b *builder) newAudit() *audit {
 	}
 	a.follow(start, positionBefore(end))
 	return a
+}
+
+// afterLastMessage returns the position that follows the last drawn departure or arrival before end.
+func (a *audit) afterLastMessage(end position) (p position) {
+	for call := range a.arrivals {
+		if positionOf(call) < end {
+			p = max(p, positionOf(call)+1)
+		}
+	}
+	for call := range a.departures {
+		if positionAfter(call) < end {
+			p = max(p, positionAfter(call)+1)
+		}
+	}
+	return p
 }
 
 func (a *audit) reset(shown cut) {

@@ -29,6 +29,7 @@ type outline struct {
 
 	columns    []*Column
 	points     map[*Column][]*Point
+	departed   map[*message]bool // messages whose departure has been drawn
 	conditions map[node.ID]Condition
 	latest     time.Duration // time of the last event that was drawn
 	minWait    time.Duration // shortest idle time that gets a break
@@ -59,6 +60,7 @@ func newOutline(topic string, describe func(*Column)) *outline {
 		requests:   make(map[*message]*message),
 		marks:      make(map[causal.Index]Mark),
 		points:     make(map[*Column][]*Point),
+		departed:   make(map[*message]bool),
 		conditions: make(map[node.ID]Condition),
 	}
 }
@@ -285,6 +287,7 @@ func (o *outline) extendRound(c *Column, event *outlineEvent) bool {
 	for _, m := range event.sent {
 		a := arrowOf(m)
 		a.Sent = sent
+		o.departed[m] = true
 		*arrows = append(*arrows, a)
 	}
 	return true
@@ -297,10 +300,7 @@ func (o *outline) arrivesWith(first *Arrow, m *message) bool {
 	if o.requests[a] != nil && o.requests[b] != nil {
 		a, b = o.requests[a], o.requests[b]
 	}
-	wasSent := slices.ContainsFunc(o.events, func(event *outlineEvent) bool {
-		return event.drawn && slices.Contains(event.sent, m)
-	})
-	return first.Sent == nil && a.Cause == b.Cause && a.Name == b.Name && wasSent
+	return first.Sent == nil && a.Cause == b.Cause && a.Name == b.Name && o.departed[m]
 }
 
 // pointIn returns the point of a call in a column. A server's call that completes the previous round
@@ -402,9 +402,11 @@ func (o *outline) patternOf(c *Column) string {
 // foldedColumn returns the break that replaces count repetitions, and names the values in them.
 func foldedColumn(omitted []*Column, count int) *Column {
 	var values []string
+	seen := make(map[string]bool)
 	for _, c := range omitted {
 		for _, a := range slices.Concat(c.Requests, c.Responses) {
-			if value := a.Label.Payload; value != "" && !slices.Contains(values, value) {
+			if value := a.Label.Payload; value != "" && !seen[value] {
+				seen[value] = true
 				values = append(values, value)
 			}
 		}

@@ -3,6 +3,7 @@ package sequence
 import (
 	"cmp"
 	"slices"
+	"sort"
 	"time"
 
 	"quorumlab/internal/narrative/causal"
@@ -239,8 +240,11 @@ func (e *Episode) repeats(previous, o causal.Operation) bool {
 
 // hasIncident reports whether a fault begins or ends between two times, inclusive.
 func (r *run) hasIncident(start, end time.Duration) bool {
-	isWithin := func(incident causal.Incident) bool { return start <= incident.At && incident.At <= end }
-	return slices.ContainsFunc(r.Incidents, isWithin) || slices.ContainsFunc(r.FaultEnds, isWithin)
+	contains := func(incidents []causal.Incident) bool {
+		i := sort.Search(len(incidents), func(i int) bool { return incidents[i].At >= start })
+		return i < len(incidents) && incidents[i].At <= end
+	}
+	return contains(r.Incidents) || contains(r.FaultEnds)
 }
 
 // isFolded reports whether a call, or the message that triggered it, belongs to a folded operation or
