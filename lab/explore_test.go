@@ -169,6 +169,8 @@ func TestExplorationListsUnusedSettings(t *testing.T) {
 		{map[string]string{"servers": "5", "crash": "off"}, ""},
 		{map[string]string{"check-quorum": "off", "crash": "off"}, "check-quorum"},
 		{map[string]string{"noPreVote": "true", "reads": "log"}, "noPreVote, reads"},
+		{map[string]string{"snapshotEvery": "0", "loss": "0", "bitRot": "off"}, "snapshotEvery"},
+		{map[string]string{"plain": "false", "drift": "false"}, "plain"},
 	} {
 		s, err := Scenario{Set: c.set, tally: new(explorationTally)}.completed()
 		require.NoError(t, err)

@@ -18,6 +18,7 @@ import (
 
 	"quorumlab/internal/testing/subprocess"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/lab/workload"
 	"quorumlab/linearizability"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -492,6 +493,41 @@ func TestOutputForBuggyStateMachines(t *testing.T) {
 			}
 			require.Regexp(t, "(?s)"+c.want, runChild(t, "-shrink=false"))
 		})
+	}
+}
+
+// seatingReference compares the responses with those of a correct machine.
+type seatingReference struct{ *seating }
+
+func (r seatingReference) Apply(command, response []byte) error {
+	if want := r.seating.Apply(command); !bytes.Equal(response, want) {
+		return fmt.Errorf("got %q, want %q", response, want)
+	}
+	return nil
+}
+
+func (r seatingReference) Read(command, response []byte) error { return r.Apply(command, response) }
+func (seatingReference) Describe(command []byte) string        { return string(command) }
+
+func TestMachineWithReferenceIsNotItsOwnSpecification(t *testing.T) {
+	s := seatingScenario("", false)
+	s.Workload.Reference = func() workload.Reference { return seatingReference{newSeating("")} }
+	for name, c := range map[string]struct {
+		scenario  Scenario
+		wantsNote bool
+	}{
+		"reference":          {s, false},
+		"without invariants": {s.OutsideOnly(), true},
+		"another invariant":  {s.Only("Election Safety"), true},
+	} {
+		r := Run(c.scenario, Raft, 1)
+		require.Equal(t, linearizability.VerdictOK, r.Verdict, "%v %v", r.Err, r.Violation)
+		assert.Equal(t, c.wantsNote, strings.Contains(fmt.Sprint(r.Evidence().Notes), ownSpecification), name)
+
+		t.Run(name, func(t *testing.T) {
+			r = c.scenario.RunScript(t, func(_ *testing.T, c *Script) { c.Do([]byte("book a")) })[0]
+		})
+		assert.Equal(t, c.wantsNote, strings.Contains(fmt.Sprint(r.Evidence().Notes), ownSpecification), name)
 	}
 }
 

@@ -5,7 +5,7 @@ import "quorumlab/node"
 // Invariants implements node.InvariantLister. The five properties of Figure 3 come first.
 func (inv *Invariants) Invariants() []node.Invariant {
 	return []node.Invariant{
-		{Name: electionSafety, Text: "At most one leader is elected in a term, and no server loses or changes its vote in that term."},
+		{Name: electionSafety, Text: "At most one leader is elected in a term. A running server keeps its vote in that term, and a vote that elected a leader survives a restart."},
 		{Name: leaderAppendOnly, Text: "A leader never overwrites or deletes entries in its log; it only appends."},
 		{Name: logMatching, Text: "If two logs contain an entry with the same index and term, they are identical up to that entry."},
 		{Name: leaderCompleteness, Text: "A committed entry is in the logs of all later leaders."},

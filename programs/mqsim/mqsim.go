@@ -68,7 +68,7 @@ type System struct {
 	// defaults to 90 seconds. A consumer that is steadily reducing a backlog is given up to ten
 	// times as long.
 	Settle time.Duration
-	// Seeds is the number of runs. If zero, it defaults to 20.
+	// Seeds is the number of runs, up to 100,000. If zero, it defaults to 20.
 	Seeds int
 }
 

@@ -71,6 +71,21 @@ func TestChosenSeeds(t *testing.T) {
 	}
 }
 
+func TestChosenLimitsSeedsField(t *testing.T) {
+	if !subprocess.IsChild() { // other tests have set the flags of this process
+		out, err := subprocess.Test{}.Run(t)
+		assert.NoError(t, err, out)
+		return
+	}
+	seeds, err := testflags.Chosen(100_000)
+	require.NoError(t, err)
+	assert.Len(t, seeds, 100_000)
+	for _, count := range []int{-1, 100_001, 1_000_000_000} {
+		_, err := testflags.Chosen(count)
+		assert.ErrorContains(t, err, "is not between 1 and 100000", count)
+	}
+}
+
 // NeverCache relies on internals of the go command, which a new Go release may change.
 func TestNeverCache(t *testing.T) {
 	testflags.OnlySlow(t)
