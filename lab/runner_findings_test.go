@@ -2,7 +2,6 @@ package lab
 
 import (
 	"math/rand/v2"
-	"strings"
 	"testing"
 	"time"
 
@@ -228,16 +227,4 @@ func TestScheduleFlagAcceptsInlineJSON(t *testing.T) {
 	assert.Equal(t, f.Schedule, replay.Schedule)
 	_, err = s.applySchedule(`{"schedule": 3`)
 	assert.Error(t, err)
-}
-
-func TestReplayCommandRefersToSavedFile(t *testing.T) {
-	for _, name := range []string{"XDG_CACHE_HOME", "HOME", "LocalAppData"} {
-		t.Setenv(name, t.TempDir())
-	}
-	s, p := misbehavingScenario(t, func(*unruly, node.ID, rsm.Request) {})
-	f := Run(s, p, 3).Freeze()
-	_, path, _ := strings.Cut(replayCommand("TestX/y", f), `quorumlab/lab -run '^TestX$/^y$' -schedule `)
-	replay, err := ReadReplayFile(strings.Trim(strings.TrimSuffix(path, " -artifacts"), `'"`))
-	require.NoError(t, err)
-	assert.Equal(t, oneLine(f), oneLine(replay))
 }

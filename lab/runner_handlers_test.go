@@ -334,7 +334,7 @@ func TestPrintedCommandReproducesHandlerBug(t *testing.T) {
 	headline, file := regexp.MustCompile(`Expected .*`), regexp.MustCompile(`-schedule '?(.+\.json)`)
 	for name := range handlerBugs {
 		t.Run(name, func(t *testing.T) {
-			report, err := testInChild(t, name)
+			report, err := testInChild(t, name, "-test.artifacts", "-test.outputdir", t.TempDir())
 			require.Error(t, err, report)
 			require.Regexp(t, file, report)
 			path := file.FindStringSubmatch(report)[1]

@@ -1,7 +1,10 @@
 package lab_test
 
 import (
+	"io/fs"
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -33,6 +36,12 @@ var failingTests = map[string]func(t *testing.T){
 	"panic": func(t *testing.T) {
 		lab.Explore(t, lab.Scenario{Protocols: []lab.Protocol{{Name: "mine", Server: panicsAtRequests}}, Seeds: 1})
 	},
+	"path in panic": func(t *testing.T) {
+		dir, _ := os.Getwd()
+		server := func(node.Env) node.Handler { panic("cannot open " + filepath.Join(dir, "missing")) }
+		lab.Test(t, lab.Scenario{Server: server, Seeds: 1, Schedule: sim.Schedule{}})
+	},
+	"panic in seed": func(t *testing.T) { lab.Test(t, crashingAll(panicsAtRequests)) },
 	"permanent fault": func(t *testing.T) {
 		p := lab.Raft
 		p.Name, p.Invariants = "mine", func() lab.Invariants { return onlyFirstTerm{} }
@@ -170,6 +179,45 @@ func TestReportExplainsEndedPermanentFault(t *testing.T) {
 	for _, shrink := range []string{"-shrink=true", "-shrink=false"} {
 		assert.Regexp(t, `(?s)Only First Term.*the permanent faults were ended.*such as LeaderCount`, reportOf(t, "permanent fault", shrink))
 	}
+}
+
+// The -seed command needs no file. The -schedule command needs the artifacts, so no saved file shows it.
+func TestShrunkFailurePrintsSeedCommand(t *testing.T) {
+	out := reportOf(t, "panic in seed", "-seed=2")
+	assert.Regexp(t, `(?s), shrunk to .*To watch it: go test [^\n]* -seed 2 -artifacts\n`, out)
+	assert.NotContains(t, out, "-schedule")
+
+	dir := t.TempDir()
+	out = reportOf(t, "panic in seed", "-seed=2", "-test.artifacts", "-test.outputdir="+dir)
+	commands := regexp.MustCompile(`-seed 2\n +To replay the shrunk run: go test .* -schedule '?(.*smallest.*\.json)`).FindStringSubmatch(out)
+	require.NotNil(t, commands, out)
+	replayed := reportOf(t, "panic in seed", "-schedule", commands[1])
+	assert.Regexp(t, `(?s)nil map.*In the replay:`, replayed)
+	assert.NotContains(t, replayed, "The replay ran")
+	page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
+	require.NoError(t, err)
+	assert.Contains(t, string(page), "-seed 2")
+	assert.NotContains(t, string(page), "-schedule ")
+}
+
+// The child's home directory contains the whole repository, and thus every frame of a stack trace.
+func TestSavedFilesOmitHomeDirectory(t *testing.T) {
+	home, err := filepath.Abs("..")
+	require.NoError(t, err)
+	dir := t.TempDir()
+	out, err := subprocess.Test{
+		Name: "TestFailingReport", Input: "path in panic", Artifacts: dir, Env: []string{"HOME=" + home, "USERPROFILE=" + home},
+	}.Run(t)
+	require.Error(t, err, out)
+	assert.Contains(t, out, "cannot open "+filepath.Join("~", "lab", "missing"))
+	require.NoError(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || !entry.Type().IsRegular() {
+			return err
+		}
+		content, err := os.ReadFile(path)
+		assert.False(t, strings.Contains(string(content), home+string(filepath.Separator)), path)
+		return err
+	}))
 }
 
 func TestReplayReportsDifferentSettings(t *testing.T) {

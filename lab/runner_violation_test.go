@@ -414,7 +414,7 @@ func TestWantViolationFlags(t *testing.T) {
 
 	results := filepath.Join(dir, "results")
 	assert.NotContains(t, pass("-seeds=9", "-test.v=false", "-results="+results), expectedMark)
-	assert.Empty(t, filesIn(cache), "nothing must be shrunk or added to the failure history")
+	assert.Empty(t, filesIn(cache), "nothing must be added to the failure history")
 	saved, err := os.ReadFile(results)
 	require.NoError(t, err)
 	assert.Equal(t, 3, strings.Count(string(saved), `"verdict":"violation"`), "%s", saved)
@@ -423,13 +423,11 @@ func TestWantViolationFlags(t *testing.T) {
 	assert.Contains(t, pass("-seed=3", "-shrink=false"), "In seed 3:")
 	out := pass("-seeds=9")
 	assert.Contains(t, out, "In seed 3:", "shrinking must not remove the only fault of a failed Check")
-	replays := filesIn(cache)
-	require.Len(t, replays, 1)
-	assert.Contains(t, out, filepath.Base(replays[0]))
-	assert.Contains(t, pass("-schedule="+replays[0]), "In the replay:")
+	assert.Contains(t, out, "-seed 3 -artifacts")
 
 	pass("-seed=3", "-test.v=false", "-test.artifacts", "-test.outputdir="+dir)
-	assert.Regexp(t, `smallest.*history\.jsonl`, strings.Join(filesIn(dir), "\n"))
+	replay := regexp.MustCompile(`(?m)^.*smallest.*replay\.json$`).FindString(strings.Join(filesIn(dir), "\n"))
+	assert.Contains(t, pass("-schedule="+replay), "In the replay:")
 }
 
 func TestWantViolationOutsideTests(t *testing.T) {

@@ -25,7 +25,7 @@ import (
 // bug, and the report's replay command must identify the source line of the crash.
 func TestKillBetweenCalls(t *testing.T) {
 	testflags.OnlyExhaustive(t) // shrinks a long run; TestEveryCrashPoint covers the same store
-	out := failing(t, "TestInPlace", "-shrink")
+	out := shrunk(t, "TestInPlace")
 	assert.Regexp(t, `(?s)and 1 fault:.*(kill|crash) of S1 after points_test.go:36\b`, out)
 	assert.Contains(t, out, "of S1 after truncating k")
 	run := smallestRun(t, out)

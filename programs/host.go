@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"quorumlab/internal/text/shell"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -217,7 +218,7 @@ func (h *host) handle(r record) {
 
 // print records each line of the program's output in the machine's log and in the event trace.
 func (h *host) print(text string) {
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(shell.WithoutHome(text)) {
 		h.line = strings.TrimRight(line, "\n")
 		h.first = cmp.Or(h.first, h.line)
 		h.run.log(h.env.ID(), h.line)

@@ -84,7 +84,7 @@ func slow(t *testing.T) {
 // TestVolatileStoreFailureReport runs the example program from docs/tools/programs.md, which loses all of its data
 // in a crash, and checks the failure report.
 func TestVolatileStoreFailureReport(t *testing.T) {
-	out := failing(t, "TestStore", "-shrink", "-seed", "2", "-seeds", "3")
+	out := shrunk(t, "TestStore", "-seed", "2", "-seeds", "3")
 	assert.Regexp(t, `(?s)seed \d failed: Linearizability: .* -seed \d.*_test.go:\d+: Linearizability: `, out, "the failure must be printed before shrinking")
 	assert.Contains(t, out, ", shrunk to ")
 	assert.Regexp(t, `(?s)C\d sends write.* db crashes\..*C\d receives the response null`, out)

@@ -18,7 +18,7 @@ import (
 // The program loses an update between two critical sections, which only a forced goroutine switch
 // can expose.
 func TestForcedSwitchFindsLostUpdate(t *testing.T) {
-	out := failing(t, "TestTwoLocks", "-shrink")
+	out := shrunk(t, "TestTwoLocks")
 	for seed, fails := range map[string]bool{"1": false, "2": false, "3": true, "4": true} {
 		assert.Equal(t, fails, strings.Contains(out, "--- FAIL: TestTwoLocks/program/faults/"+seed+" "), "seed %s\n%s", seed, out)
 	}
@@ -58,9 +58,9 @@ func TestReleasedSwitches(t *testing.T) {
 		assert.Equal(t, hasChanged, strings.Contains(out, "The replay ran with the same kind of failure, but a different message"), out)
 		page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
 		require.NoError(t, err, out)
-		written := regexp.MustCompile(`\./[^"]*` + filepath.Base(file)).FindStringSubmatch(string(page)) // the directory depends on Go's release
-		require.Len(t, written, 1, out)
-		assert.Equal(t, readSwitchedRun(t, path), readSwitchedRun(t, filepath.Join(dir, "_artifacts", written[0])))
+		written := regexp.MustCompile(`"(\./[^"]*` + filepath.Base(file) + ")").FindStringSubmatch(string(page)) // the directory depends on Go's release
+		require.Len(t, written, 2, out)
+		assert.Equal(t, readSwitchedRun(t, path), readSwitchedRun(t, filepath.Join(dir, "_artifacts", written[1])))
 	}
 }
 

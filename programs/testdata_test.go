@@ -70,6 +70,12 @@ func passing(t *testing.T, test string, flags ...string) string {
 	return string(out)
 }
 
+// shrunk is like failing, but shrinks the failure and saves its replay file.
+func shrunk(t *testing.T, test string, flags ...string) string {
+	t.Helper()
+	return failing(t, test, append([]string{"-shrink", "-test.artifacts", "-test.outputdir", t.TempDir()}, flags...)...)
+}
+
 // replayCommand matches the command that replays a report's shrunk run, and captures the file name.
 var replayCommand = regexp.MustCompile(`go test quorumlab/programs/testdata/broken -run \S+ -schedule '?(.*\.json)'?`)
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/internal/text/shell"
 	"quorumlab/node"
 	"quorumlab/sim"
 )
@@ -36,7 +37,7 @@ func (r *run) machineOf(incarnation int32) node.ID {
 // fail records a violation that ends the run, unless the run has already failed.
 func (r *run) fail(id node.ID, invariant, detail string) {
 	if r.failure == nil {
-		r.failure, r.culprit = &node.Violation{Invariant: invariant, Detail: detail}, id
+		r.failure, r.culprit = &node.Violation{Invariant: invariant, Detail: shell.WithoutHome(detail)}, id
 		r.log(id, "--- "+r.failure.Error())
 	}
 }

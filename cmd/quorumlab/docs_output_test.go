@@ -77,7 +77,6 @@ type pageReader struct {
 	page      docs.Page
 	clone     string
 	artifacts string // output directory for go test -artifacts
-	cache     string // replaces the user's cache directory
 	binaries  string // directory for test binaries, shared by all pages so that each package is linked only once
 }
 
@@ -88,12 +87,11 @@ func newPageReader(t *testing.T, clone string, page docs.Page) *pageReader {
 	cache, err := exec.Command("go", "env", "GOCACHE").Output()
 	require.NoError(t, err)
 	t.Setenv("GOCACHE", strings.TrimSpace(string(cache)))
-	userCache := t.TempDir()
-	t.Setenv("XDG_CACHE_HOME", userCache)
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.Symlink(filepath.Join(clone, "docs"), "docs"))
 	saveFiles(t, page)
-	return &pageReader{page: page, clone: clone, artifacts: t.TempDir(), cache: userCache}
+	return &pageReader{page: page, clone: clone, artifacts: t.TempDir()}
 }
 
 // saveFiles writes the files that a page asks its reader to save.
@@ -121,7 +119,7 @@ func (r *pageReader) currentOutput(t *testing.T, shown docs.MarkedBlock) string 
 // withoutTemporaryPaths replaces the directories that differ each time this test runs.
 func (r *pageReader) withoutTemporaryPaths(text string) string {
 	artifactDir := regexp.MustCompile(regexp.QuoteMeta(r.artifacts) + `\S*/\d+/`)
-	return strings.NewReplacer(r.artifacts, "…", r.cache, "~/.cache").Replace(artifactDir.ReplaceAllString(text, "…/"))
+	return strings.ReplaceAll(artifactDir.ReplaceAllString(text, "…/"), r.artifacts, "…")
 }
 
 // run executes one of the page's commands.
@@ -162,10 +160,6 @@ func (r *pageReader) compareArtifacts(t *testing.T) {
 	require.NoError(t, err)
 	for _, m := range artifactComment.FindAllStringSubmatch(strings.Join(r.page.Lines, "\n"), -1) {
 		require.Contains(t, generated, m[1])
-		// A diagram includes its replay command, whose temporary paths differ in every run.
-		content, err := os.ReadFile(generated[m[1]])
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(generated[m[1]], []byte(r.withoutTemporaryPaths(string(content))), 0o644))
 		shown := docFigure{generated: generated[m[1]], committed: filepath.Join(r.clone, path.Dir(r.page.Path), m[2])}
 		shown.compare(t, "go test -artifacts")
 	}

@@ -91,6 +91,5 @@ func TestShrunkReport(t *testing.T) {
 	assert.NotContains(t, out, `"calls"`, "shrinking must remove all requests")
 	assert.Contains(t, out, adviceForChecks[consumersReturn])
 
-	withoutReplay := regexp.MustCompile(`-schedule .*`).ReplaceAllString(out, "")
-	assert.NotRegexp(t, `\bS\d\b|broker\d|outside`, withoutReplay)
+	assert.NotRegexp(t, `\bS\d\b|broker\d|outside`, out)
 }

@@ -93,7 +93,7 @@ func runDefault(t *testing.T, overlay, protocol string) string {
 	out, err := exec.Command("go", "test", "-c", "-vet=off", "-overlay="+overlay, "-o", program, "./testdata/outside").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	test := exec.Command(program, "-test.run=/"+protocol, "-shrink=false")
-	test.Env = append(os.Environ(), "XDG_CACHE_HOME="+dir) // keeps the replays out of the user's cache
+	test.Env = append(os.Environ(), "XDG_CACHE_HOME="+dir) // keeps the record of failures out of the user's cache
 	out, err = test.CombinedOutput()
 	if failed := failedSubtest.FindSubmatch(out); failed != nil {
 		return string(failed[1])

@@ -102,7 +102,7 @@ func firstViolation(t *testing.T, program, overlay, files string, tests selectio
 	test := exec.Command(program, "-test.failfast", "-shrink=false", "-test.parallel=1", "-test.run="+tests.run)
 	test.Dir = serverTests
 	test.Env = append(os.Environ(), "QUORUMLAB_SLOW="+tests.slow, goEnv("GOFLAGS")+" -overlay="+overlay, "TMPDIR="+files,
-		"XDG_CACHE_HOME="+files, goEnv("GOCACHE")) // keeps the buggy binaries and their replays out of the user's cache
+		"XDG_CACHE_HOME="+files, goEnv("GOCACHE")) // keeps the buggy binaries and their failures out of the user's cache
 	out, err := test.CombinedOutput()
 	if err == nil {
 		return ""

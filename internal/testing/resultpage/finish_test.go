@@ -200,10 +200,9 @@ func TestParallelProcessesSurviveAKilledWriter(t *testing.T) {
 	assert.Equal(t, []string{pageName}, listFiles(root), "no process may mistake the page for the user's")
 }
 
-func TestReplayCommandDoesNotDependOnCache(t *testing.T) {
-	path := filepath.Join(touch(t, filepath.Join(t.TempDir(), "quorumlab", "replays")), "1.json")
-	require.NoError(t, os.WriteFile(path, []byte(`{ "seed": 5 }`), 0o644))
+func TestRerunCommandNamesFileInAnyClone(t *testing.T) {
+	path, err := filepath.Abs("replay.json")
+	require.NoError(t, err)
 	page := runChild(t, t.TempDir(), "violation", "-schedule="+path)
-	assert.NotContains(t, page, path)
-	assert.Regexp(t, `-schedule .*seed.*:5}`, page)
+	assert.Contains(t, page, "-schedule ./replay.json")
 }

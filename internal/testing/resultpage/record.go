@@ -6,11 +6,8 @@
 package resultpage
 
 import (
-	"bytes"
-	"encoding/json"
 	"flag"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -48,7 +45,7 @@ func Begin(t T, title string) *Part {
 	defer running.Unlock()
 	s := running.sections[test.Name()]
 	if s == nil {
-		s = &section{Version: version, Package: shell.TestPackage(), Test: test.Name()}
+		s = &section{Version: version, Package: shell.WithoutHome(shell.TestPackage()), Test: test.Name()}
 		s.Time, s.Command = time.Now(), rerunCommand(test.Name())
 		s.File, s.Line = testPosition()
 		running.sections[s.Test] = s
@@ -84,26 +81,12 @@ func rerunCommand(test string) string {
 		}
 	}
 	if testflags.Schedule != "" {
-		arguments = append(arguments, testflags.Name("schedule"), inlineIfCached(testflags.Schedule))
+		arguments = append(arguments, testflags.Name("schedule"), shell.FlagFile(testflags.Schedule))
 	}
 	if !testflags.Shrink {
 		arguments = append(arguments, testflags.Name("shrink")+"=false")
 	}
 	return shell.GoTest(test, append(arguments, "-artifacts")...)
-}
-
-// inlineIfCached replaces the path of a cached replay with its JSON, because the page may outlive
-// the cache or move to another machine.
-func inlineIfCached(schedule string) string {
-	if !strings.HasSuffix(filepath.Dir(schedule), filepath.Join("quorumlab", "replays")) {
-		return schedule
-	}
-	var compact bytes.Buffer
-	data, err := os.ReadFile(schedule)
-	if err != nil || json.Compact(&compact, data) != nil {
-		return schedule
-	}
-	return compact.String()
 }
 
 // receive directs t's results to p. The caller must hold the lock.
@@ -220,9 +203,11 @@ func (p *Part) Report(v Verdict, text string) {
 	})
 }
 
-// shorten removes the middle of a very long text. A report ends with its command.
+// shorten prepares text for the page. It abbreviates the home directory, and removes the middle of a
+// very long text, because a report ends with its command.
 func shorten(text string) string {
 	const kept = 8 << 10
+	text = shell.WithoutHome(text)
 	if len(text) <= 2*kept {
 		return text
 	}

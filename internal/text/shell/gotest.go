@@ -27,11 +27,11 @@ func GoTest(test string, arguments ...string) string {
 	if tags := setting("-tags"); tags != "" {
 		line = append(line, "-tags", tags)
 	}
-	line = append(line, TestPackage())
+	line = append(line, relativeTo(GoFolder(), TestPackage()))
 	if test != "" {
 		line = append(line, "-run", pattern(test))
 	}
-	return Line(slices.Concat(line, arguments, packageFlags(flag.CommandLine, arguments))...)
+	return SharedLine(slices.Concat(line, arguments, packageFlags(flag.CommandLine, arguments))...)
 }
 
 // TestPackage returns the import path of the package under test, or its directory if go test was
@@ -44,6 +44,37 @@ func TestPackage() string {
 		return dir
 	}
 	return "."
+}
+
+// FlagFile formats a file name as the value of a test's flag. If the file is in the module, the name is
+// relative to the package directory, in which go test runs the test, so that it is valid in any clone.
+func FlagFile(name string) string {
+	dir, _ := os.Getwd()
+	return relativeTo(dir, name)
+}
+
+// relativeTo returns an absolute path relative to dir if the path is in the module that contains dir. It
+// returns any other argument unchanged.
+func relativeTo(dir, path string) string {
+	inModule, err := filepath.Rel(moduleRoot(dir), path)
+	if !filepath.IsAbs(path) || err != nil || !filepath.IsLocal(inModule) {
+		return path
+	}
+	relative, _ := filepath.Rel(dir, path) // both are below the same root
+	if relative != "." && filepath.IsLocal(relative) {
+		return "./" + filepath.ToSlash(relative) // the go command would take any other form for an import path
+	}
+	return filepath.ToSlash(relative)
+}
+
+// moduleRoot returns the nearest directory at or above dir that contains go.mod, or "" if there is none.
+func moduleRoot(dir string) string {
+	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			return dir
+		}
+	}
+	return ""
 }
 
 // packageFlags returns the flags that are defined by the package under test and were set on the

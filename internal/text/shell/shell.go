@@ -25,7 +25,7 @@ func Quorumlab(arguments ...string) string {
 		return invocation(append(program(os.Args[0]), arguments...)...)
 	}
 	// running in a browser, a test, or another program that imports our packages
-	line := Line(append([]string{"go", "run", command}, arguments...)...)
+	line := SharedLine(append([]string{"go", "run", command}, arguments...)...)
 	if isDependency(built()) {
 		return Line("go", "get", "-tool", command) + "; " + line // older versions of PowerShell have no &&
 	}
@@ -57,7 +57,7 @@ func WithoutPath(line string) string {
 	if built().Path == command {
 		name = "quorumlab"
 	}
-	return renamed(line, os.Args[0], name)
+	return WithoutHome(renamed(line, os.Args[0], name))
 }
 
 // renamed returns line with the program old replaced by name. A line that runs a different program
@@ -111,12 +111,12 @@ func Line(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// invocation is like Line, but treats the first word as the path of a program.
+// invocation is like SharedLine, but treats the first word as the path of a program.
 func invocation(words ...string) string {
-	if forPowerShell && quote(words[0]) != words[0] {
-		return "& " + Line(words...) // without &, PowerShell treats a quoted path as a string
+	if forPowerShell && quoteShared(words[0]) != words[0] {
+		return "& " + SharedLine(words...) // without &, PowerShell treats a quoted path as a string
 	}
-	return Line(words...)
+	return SharedLine(words...)
 }
 
 // SameWords reports whether two command lines are equal apart from quoting. Command lines in saved

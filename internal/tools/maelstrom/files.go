@@ -11,6 +11,7 @@ import (
 
 	"quorumlab/internal/system/atomicfile"
 	"quorumlab/internal/system/outfile"
+	"quorumlab/internal/text/shell"
 	"quorumlab/internal/tools/maelstrom/process"
 	"quorumlab/lab"
 	"quorumlab/lab/workload"
@@ -30,8 +31,8 @@ func (t *test) writeFiles(report *Report, shown, shrunk *run) (err error) {
 	report.hasPage = report.Invariant != "" && t.ctx.Err() == nil
 	results, err := json.MarshalIndent(report, "", "  ")
 	err = errors.Join(err,
-		atomicfile.Write(filepath.Join(report.Folder, "results.json"), append(results, '\n'), 0o644),
-		atomicfile.Write(filepath.Join(report.Folder, "results.txt"), []byte(report.Text(func(v string) string { return v })), 0o644),
+		writeText(filepath.Join(report.Folder, "results.json"), string(results)+"\n"),
+		writeText(filepath.Join(report.Folder, "results.txt"), report.Text(func(v string) string { return v })),
 		t.writeRun(report.Folder, shown, report.again()))
 	if shrunk != nil && err == nil {
 		err = errors.Join(t.writeRun(shrunkDir(report.Folder), shrunk, report.againShrunk()), shrunk.Freeze().WriteFile(replayFile(report.Folder)))
@@ -40,6 +41,11 @@ func (t *test) writeFiles(report *Report, shown, shrunk *run) (err error) {
 	// some systems do not support symbolic links
 	_ = outfile.Link(filepath.Join(t.Workload, filepath.Base(report.Folder)), latest)
 	return err
+}
+
+// writeText writes a report or a log, whose paths and stack traces may contain the home directory.
+func writeText(path, text string) error {
+	return atomicfile.Write(path, []byte(shell.WithoutHome(text)), 0o644)
 }
 
 // newRunDir creates a subdirectory of parent, named with the next unused number, and returns its
@@ -61,7 +67,7 @@ func newRunDir(parent string) (string, error) {
 func (t *test) writeRun(dir string, r *run, command string) error {
 	err := os.MkdirAll(filepath.Join(dir, "node-logs"), 0o755)
 	for _, name := range r.cluster.names {
-		err = errors.Join(err, os.WriteFile(filepath.Join(dir, "node-logs", name+".log"), r.cluster.stderrOf(name, process.Never), 0o644))
+		err = errors.Join(err, writeText(filepath.Join(dir, "node-logs", name+".log"), string(r.cluster.stderrOf(name, process.Never))))
 	}
 	err = errors.Join(err, atomicfile.Write(filepath.Join(dir, "history.jsonl"), r.driver.history(asObserved), 0o644))
 	if err != nil || r.Failure.Invariant == noVerdict || t.ctx.Err() != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/system/watchdog"
+	"quorumlab/internal/text/shell"
 )
 
 // PanicFrames extracts the frames that led to a panic from a stack trace, innermost first.
@@ -48,7 +49,7 @@ func frames(stack []byte) (lines []string) {
 		if near, err := filepath.Rel(here, location); err == nil && filepath.IsLocal(near) {
 			location = near
 		}
-		lines = append(lines, fmt.Sprintf("%s  %s", function, location))
+		lines = append(lines, fmt.Sprintf("%s  %s", function, shell.WithoutHome(location)))
 	}
 	return lines
 }
