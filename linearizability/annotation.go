@@ -27,8 +27,6 @@ type annotationLine struct {
 	End         *int64 `json:"end"`
 }
 
-var annotationNames = []string{"lane", "description", "start", "end"}
-
 // ReadAnnotations reads an annotation file, which contains one JSON object per line:
 //
 //	{"lane":"faults","description":"S1 is down","start":4,"end":9}
@@ -39,7 +37,7 @@ func ReadAnnotations(r io.Reader) ([]Annotation, error) {
 	var all []Annotation
 	err := readLines(r, true, func(line []byte) error {
 		var a annotationLine
-		if err := decodeObject(line, annotationNames, &a); err != nil {
+		if err := decodeObject(line, &a); err != nil {
 			return err
 		}
 		switch {

@@ -1,12 +1,8 @@
 package linearizability
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"slices"
-	"strings"
 
 	"quorumlab/internal/text/strictjson"
 )
@@ -50,7 +46,7 @@ func (p *lineParser) parseFields(line []byte) (fields, error) {
 // parseAnyFields is like parseFields, but always uses the general JSON decoder.
 func parseAnyFields(line []byte) (fields, error) {
 	var r record
-	if err := decodeObject(line, fieldNames[:], &r); err != nil {
+	if err := decodeObject(line, &r); err != nil {
 		return fields{}, err
 	}
 	f := fields{op: r.Op, key: r.Key, outcome: r.Outcome, in: r.In, out: r.Out}
@@ -66,52 +62,14 @@ func parseAnyFields(line []byte) (fields, error) {
 	return f, nil
 }
 
-// decodeObject decodes a line that must contain exactly one JSON object, and rejects any field that
-// is not listed in names. Like encoding/json, it matches field names case-insensitively.
-func decodeObject(line []byte, names []string, into any) error {
-	object, err := strictjson.Parse(line)
+// decodeObject decodes a line that must contain exactly one JSON object.
+func decodeObject(line []byte, into any) error {
+	err := strictjson.Decode(line, into)
 	switch {
-	case len(bytes.TrimSpace(line)) == 0:
-		return errors.New("empty")
 	case errors.Is(err, strictjson.ErrTruncated):
 		return errors.New("incomplete JSON object; each object must be on a single line")
 	case errors.Is(err, strictjson.ErrTrailing):
 		return errors.New("multiple JSON objects on one line; write one object per line")
-	case err != nil:
-		return err
-	case object.Text[0] == '{':
-		if err := checkNames(object, names); err != nil {
-			return err
-		}
-	}
-	err = json.Unmarshal(line, into)
-	switch mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); {
-	case ok && mistyped.Field == "":
-		return fmt.Errorf("got a JSON %s; want an object", mistyped.Value)
-	case ok:
-		return fmt.Errorf("%s: a JSON %s %w; want %s",
-			mistyped.Field, mistyped.Value, strictjson.ErrMistyped, strictjson.Wanted(mistyped.Type))
-	}
-	return err
-}
-
-// checkNames rejects unknown and duplicate field names, and strings with unpaired surrogates, which
-// decoding would silently alter.
-func checkNames(object strictjson.Value, names []string) error {
-	members, err := object.Members()
-	var seen [len(fieldNames)]bool
-	for _, m := range members {
-		field := slices.IndexFunc(names, func(known string) bool { return strings.EqualFold(known, m.Name) })
-		switch {
-		case field < 0:
-			return fmt.Errorf("unknown field %q", m.Name)
-		case seen[field]:
-			return fmt.Errorf("%s: duplicate field", m.Name)
-		}
-		seen[field] = true
-		if err := m.Value.CheckSurrogates(); err != nil {
-			return fmt.Errorf("%s: %w", m.Name, err)
-		}
 	}
 	return err
 }

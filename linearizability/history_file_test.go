@@ -120,6 +120,14 @@ func TestLinesMergesOnlyPollsOfOneRequest(t *testing.T) {
 	}
 }
 
+func TestReadHistoryIgnoresCaseInCompareAndSwap(t *testing.T) {
+	for _, in := range []string{`{"Old":null,"NEW":"b"}`, `{"To":"b","From":null}`} {
+		h, err := ReadHistory(strings.NewReader(`{"client":0,"op":"cas","in":` + in + `,"call":1,"return":2,"outcome":"ok"}`))
+		require.NoError(t, err)
+		require.Equal(t, CompareAndSwap{Old: nil, New: "b"}, h[0].Input)
+	}
+}
+
 // ReadHistory must decode surrogate pairs, and must not decode text that only looks like
 // an escape sequence.
 func TestReadHistoryDecodesUnicodeEscapes(t *testing.T) {
@@ -179,6 +187,9 @@ func TestReadHistoryRejectsMalformedLines(t *testing.T) {
 		{"cas object without a new value", with(`"read"`, `"cas","in":{"old":"a"}`), `in: cas takes [old, new], not {"old":"a"}`},
 		{"cas object with a duplicate field", with(`"read"`, `"cas","in":{"old":"a","old":"c","new":"b"}`), `in: cas takes [old, new]`},
 		{"invalid cas output", strings.Replace(with(`"read"`, `"cas","in":["a","b"]`), `null`, `"a"`, 1), `out: cas must return a boolean, not "a"`},
+		{"cas object with mixed names", with(`"read"`, `"cas","in":{"old":"a","to":"b"}`), `in: cas takes [old, new]`},
+		{"cas object with both pairs", with(`"read"`, `"cas","in":{"old":1,"new":2,"from":1,"to":2}`), `in: cas takes [old, new]`},
+		{"delimiter in a field name", with(`"outcome"`, `"out_come"`), `unknown field "out_come"`},
 		{"duplicate field", with(`"call":1`, `"call":1,"call":1`), "call: duplicate key"},
 		{"duplicate field in different case", with(`"call":1`, `"call":1,"Call":1`), "Call: duplicate field"},
 		{"not a number", with(`null`, `NaN`), "invalid character 'N'"},

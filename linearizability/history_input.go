@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"quorumlab/internal/text/names"
+
+	"quorumlab/internal/text/strictjson"
 )
 
 // nullaryInputs maps operation names to the inputs that take no argument, and stringInputs maps
@@ -103,18 +105,24 @@ func opNames() []string {
 	return names
 }
 
-// swapNames lists the accepted JSON field names for the old and new values of a cas.
-var swapNames = [][2]string{{"old", "new"}, {"from", "to"}}
+// swapValues returns the old and new values in the JSON object of a cas, or nil if the object does not
+// consist of either "old" and "new", or "from" and "to".
+func swapValues(object json.RawMessage) []json.RawMessage {
+	var swap struct{ Old, New, From, To json.RawMessage }
+	switch {
+	case strictjson.Decode(object, &swap) != nil:
+	case swap.Old != nil && swap.New != nil && swap.From == nil && swap.To == nil:
+		return []json.RawMessage{swap.Old, swap.New}
+	case swap.From != nil && swap.To != nil && swap.Old == nil && swap.New == nil:
+		return []json.RawMessage{swap.From, swap.To}
+	}
+	return nil
+}
 
 func parseCompareAndSwap(in json.RawMessage) (Input, error) {
 	var pair []json.RawMessage
 	if in[0] == '{' {
-		var object map[string]json.RawMessage
-		for _, keys := range swapNames {
-			if decodeObject(in, keys[:], &object) == nil && len(object) == 2 {
-				pair = []json.RawMessage{object[keys[0]], object[keys[1]]}
-			}
-		}
+		pair = swapValues(in)
 	} else if json.Unmarshal(in, &pair) != nil {
 		pair = nil
 	}

@@ -379,7 +379,7 @@ func decodeFields(fields []strictjson.Member, fault any) error {
 			return strictjson.Errorf(m.At, "unknown field %q; want %s", m.Name, strings.Join(names, ", "))
 		}
 		if err := decodeField(m, fault); err != nil {
-			return strictjson.Errorf(m.At, "%s: %w", m.Name, err)
+			return strictjson.Errorf(m.At, "%w", err)
 		}
 	}
 	if len(missing) > 0 {
@@ -391,11 +391,7 @@ func decodeFields(fields []strictjson.Member, fault any) error {
 // decodeField decodes a JSON object member into the struct field of the same name.
 func decodeField(m strictjson.Member, into any) error {
 	if m.Value.IsNull() {
-		return errors.New("null is not allowed here")
+		return fmt.Errorf("%s: null is not allowed here", m.Name)
 	}
-	err := json.Unmarshal(fmt.Appendf(nil, "{%q:%s}", m.Name, m.Value.Text), into)
-	if mistyped, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		return fmt.Errorf("a JSON %s is not allowed here; want %s", mistyped.Value, strictjson.Wanted(mistyped.Type))
-	}
-	return err
+	return strictjson.DecodeLoosely(fmt.Appendf(nil, "{%q:%s}", m.Name, m.Value.Text), into)
 }

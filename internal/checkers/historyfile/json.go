@@ -14,15 +14,9 @@ import (
 )
 
 // JSONValue decodes a JSON value, representing numbers as json.Number.
-func JSONValue(text []byte) (any, error) {
-	value, err := strictjson.Parse(text)
-	if err == nil {
-		err = value.CheckSurrogates()
-	}
-	if err != nil {
-		return nil, err
-	}
-	return value.Any()
+func JSONValue(text []byte) (value any, err error) {
+	err = strictjson.Decode(text, &value)
+	return value, err
 }
 
 // syntaxError marks an error as being caused by invalid JSON.

@@ -78,7 +78,10 @@ func (f *File) preferPlain(err error) error {
 
 // isMistyped reports whether err, from package linearizability's reader, means that a field has the
 // wrong JSON type.
-func isMistyped(err error) bool { return errors.Is(err, strictjson.ErrMistyped) }
+func isMistyped(err error) bool {
+	mistyped, ok := errors.AsType[strictjson.MistypedError](err)
+	return ok && mistyped.Field != ""
+}
 
 // Increments returns a function that reports whether an Add operation appeared in the file as an
 // incr, which returns the new value rather than the old value.

@@ -2,13 +2,11 @@ package management
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
-	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -23,32 +21,25 @@ import (
 // decodeJSON decodes text into v. It ignores unknown fields, because RabbitMQ and its tools send
 // many that we do not use.
 func decodeJSON(text []byte, v any) error {
-	value, err := strictjson.Parse(text)
-	if err != nil {
-		line, column := strictjson.Position(text, err)
-		return badRequest("line %d, column %d: %v", line, column, err)
+	err := strictjson.DecodeLoosely(text, v)
+	if err == nil {
+		return nil
 	}
-	err = json.Unmarshal(text, v)
-	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		e = cmp.Or(value.FindMistyped(reflect.TypeOf(v)), e)
-		want := map[reflect.Type]string{
-			reflect.TypeFor[flag](): "true or false", reflect.TypeFor[name](): "a string of at most 255 bytes", reflect.TypeFor[arguments](): "an object",
-			reflect.TypeFor[policyDefinition](): "an object",
-		}[e.Type]
-		if want == "" {
-			want = strictjson.Wanted(e.Type)
-		}
-		return badRequest("%s", strings.TrimPrefix(fmt.Sprintf("%s: want %s, not %s", e.Field, want, e.Value), ": "))
-	} else if err != nil {
-		return badRequest("%v", err)
+	if line, column := strictjson.Position(text, err); line > 0 {
+		err = strictjson.PositionError{Line: line, Column: column, Err: err}
+	} else if e, ok := errors.AsType[strictjson.MistypedError](err); ok && e.Field != "" {
+		return badRequest("%s: want %s, not %s", e.Field, e.Want, e.Got)
 	}
-	return nil
+	return badRequest("%v", err)
 }
 
-// wrongType returns a json.UnmarshalTypeError, to which decodeJSON adds the field name.
-func wrongType[T any](text []byte) error {
-	return &json.UnmarshalTypeError{Value: fmt.Sprintf("%.40q", bytes.Trim(text, `"`)), Type: reflect.TypeFor[T]()}
+// wrongType returns the error for an UnmarshalJSON method. decodeJSON adds the field name.
+func wrongType(want string, text []byte) error {
+	return fmt.Errorf("want %s, not %.40q", want, bytes.Trim(text, `"`))
 }
+
+// wantedName describes a valid name in error messages.
+const wantedName = "a string of at most 255 bytes"
 
 // flag is a JSON boolean that may also be quoted, because rabbitmqadmin sends booleans as strings.
 type flag bool
@@ -57,7 +48,7 @@ func (f *flag) UnmarshalJSON(text []byte) error {
 	word := strings.Trim(string(text), `"`)
 	*f = word == "true"
 	if !*f && word != "false" && word != "null" {
-		return wrongType[flag](text)
+		return wrongType("true or false", text)
 	}
 	return nil
 }
@@ -67,7 +58,7 @@ type name string
 
 func (n *name) UnmarshalJSON(text []byte) error {
 	if json.Unmarshal(text, (*string)(n)) != nil || len(*n) > mq.MaxNameBytes {
-		return wrongType[name](text)
+		return wrongType(wantedName, text)
 	}
 	return nil
 }
@@ -87,7 +78,7 @@ func (a *arguments) UnmarshalJSON(text []byte) error {
 	fields, ok := converted.(client.Table)
 	*a = arguments(fields)
 	if err == nil && !ok {
-		return wrongType[arguments](text)
+		return wrongType("an object", text)
 	}
 	return err
 }
@@ -106,7 +97,7 @@ func toAMQP(v any) (_ any, err error) {
 	case object:
 		for key := range v {
 			if len(key) > mq.MaxNameBytes {
-				return nil, wrongType[name]([]byte(key))
+				return nil, wrongType(wantedName, []byte(key))
 			}
 			if v[key], err = toAMQP(v[key]); err != nil {
 				return nil, err

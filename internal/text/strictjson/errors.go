@@ -9,8 +9,19 @@ import (
 	"reflect"
 )
 
-// ErrMistyped is wrapped by errors about a value with the wrong JSON type.
-var ErrMistyped = errors.New("is not allowed here")
+// MistypedError describes a value with the wrong JSON type.
+type MistypedError struct {
+	Field string // path such as "queues.name", or empty for the top-level value
+	Got   string // such as "array" or "number 1.5"
+	Want  string // see [Wanted]
+}
+
+func (e MistypedError) Error() string {
+	if e.Field == "" {
+		return fmt.Sprintf("got a JSON %s; want %s", e.Got, e.Want)
+	}
+	return fmt.Sprintf("%s: a JSON %s is not allowed here; want %s", e.Field, e.Got, e.Want)
+}
 
 // offsetError annotates an error with a byte offset in the file.
 type offsetError struct {
@@ -56,8 +67,11 @@ func (e PositionError) Unwrap() error { return e.Err }
 
 // DecodesItself reports whether *t implements json.Unmarshaler or encoding.TextUnmarshaler.
 func DecodesItself(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return p.Implements(reflect.TypeFor[json.Unmarshaler]()) || p.Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+	return hasMethod[json.Unmarshaler](t) || hasMethod[encoding.TextUnmarshaler](t)
+}
+
+func hasMethod[Interface any](t reflect.Type) bool {
+	return reflect.PointerTo(t).Implements(reflect.TypeFor[Interface]())
 }
 
 // Wanted describes the JSON value expected for type t, such as "a number", for use in error
