@@ -27,7 +27,7 @@ const (
 	noTerm
 	noApplied
 	noMembers
-	hiddenMachine // reflection cannot find the state machine
+	hiddenMachine // the executor cannot report the state machine
 	ownMachine    // the server ignores the state machine that it is passed
 	allOmissions
 )
@@ -76,11 +76,9 @@ func (c *flawedCopier) Status() (s node.Status) {
 	return s
 }
 
-// opaque forwards Receive through a function value, so that reflection finds a state machine only
-// if the machine field is set.
+// opaque forwards Receive, and hides the server's optional methods.
 type opaque struct {
 	receive func(node.ID, node.Message)
-	machine rsm.StateMachine
 }
 
 func (opaque) Start()                                 {}
@@ -99,11 +97,8 @@ func (f statusFunc) Status() node.Status  { return f() }
 func (f damagedFunc) Damaged() bool       { return f() }
 
 // exposing returns a handler for c that has only the methods that c does not omit.
-func (c *flawedCopier) exposing(machine rsm.StateMachine) node.Handler {
+func (c *flawedCopier) exposing() node.Handler {
 	b := opaque{receive: c.Receive}
-	if c.omits&hiddenMachine == 0 {
-		b.machine = machine
-	}
 	l, s, d := leadsFunc(c.Leads), statusFunc(c.Status), damagedFunc(c.Damaged)
 	return [...]node.Handler{
 		0: &struct {
@@ -150,9 +145,11 @@ func runFlawedCopier(omits omission, bug string) *Result {
 			machine = func() rsm.StateMachine { return rsm.NewKeyValue() }
 		}
 		return func(env node.Env) node.Handler {
-			m := machine()
-			server := copier{env: env, executor: rsm.NewExecutor(env, m), resends: true}
-			return (&flawedCopier{server, omits, bug}).exposing(m)
+			if omits&hiddenMachine != 0 {
+				env = struct{ node.Env }{env}
+			}
+			server := copier{env: env, executor: rsm.NewExecutor(env, machine()), resends: true}
+			return (&flawedCopier{server, omits, bug}).exposing()
 		}
 	}
 	s := Scenario{

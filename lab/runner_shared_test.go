@@ -3,6 +3,7 @@ package lab
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -40,8 +41,7 @@ func (s *meteredServer) Receive(from node.ID, m node.Message) {
 	}
 }
 
-// The race detector fails this test if the exploration or the search for a state machine reads the
-// metrics.
+// The race detector fails this test if the exploration reads the metrics.
 func TestParallelTestsShareLockedObject(t *testing.T) {
 	testflags.OnlySlow(t)
 	metrics := &sharedMetrics{counts: make(map[string]int)}
@@ -57,14 +57,6 @@ func TestParallelTestsShareLockedObject(t *testing.T) {
 	}
 }
 
-// hiddenHandler keeps a handler where a search of the fields cannot find it.
-type hiddenHandler func() node.Handler
-
-func (h hiddenHandler) Start()                               { h().Start() }
-func (h hiddenHandler) Timeout(t node.Timer)                 { h().Timeout(t) }
-func (h hiddenHandler) Synced(s node.Sync, err error)        { h().Synced(s, err) }
-func (h hiddenHandler) Receive(from node.ID, m node.Message) { h().Receive(from, m) }
-
 func TestServerWithoutSnapshotsNeedsNoSnapshotMethod(t *testing.T) {
 	p := implementation(func(env node.Env) node.Handler {
 		return &copier{env: env, executor: rsm.NewExecutor(env, unsnapshotted{rsm.NewKeyValue()}), resends: true}
@@ -77,30 +69,31 @@ type unsnapshotted struct{ rsm.StateMachine }
 
 func (unsnapshotted) Snapshot() []byte { panic("not supported") }
 
+// The catch-up check takes a server's state machine from its only executor. If there is no such
+// executor, the notes must report that the check was skipped.
 func TestCatchUpCheckFindsStateMachine(t *testing.T) {
 	type wrappedEnv struct{ node.Env }
-	boots := map[string]func(env node.Env, resends bool) node.Handler{
-		"known only from the executor": func(env node.Env, resends bool) node.Handler {
-			c := &copier{env: env, executor: rsm.NewExecutor(env, rsm.NewKeyValue()), resends: resends}
-			return hiddenHandler(func() node.Handler { return c })
-		},
-		"wrapped environment": func(env node.Env, resends bool) node.Handler {
-			return &copier{env: env, executor: rsm.NewExecutor(wrappedEnv{env}, rsm.NewKeyValue()), resends: resends}
-		},
-		"temporary executors": func(env node.Env, resends bool) node.Handler {
-			rsm.NewExecutor(env, rsm.NewKeyValue())
-			defer rsm.NewExecutor(env, rsm.NewKeyValue())
-			return &copier{env: env, executor: rsm.NewExecutor(env, rsm.NewKeyValue()), resends: resends}
-		},
-	}
 	s := Scenario{Clients: []Load{{Rate: 20}}}
 	s.Schedule = sim.Schedule{sim.Crash{Span: sim.Between(time.Second, 2*time.Second), Target: "S3"}}
-	for name, boot := range boots {
-		for resends, want := range map[bool]string{true: "", false: leftBehind} {
-			p := implementation(func(env node.Env) node.Handler { return boot(env, resends) }, nil)
-			r := Run(s, p, 1)
+	for _, c := range []struct {
+		name    string
+		prepare func(node.Env) node.Env // returns the environment for the server's executor
+		checked bool
+	}{
+		{"one executor", func(env node.Env) node.Env { return env }, true},
+		{"wrapped environment", func(env node.Env) node.Env { return wrappedEnv{env} }, false},
+		{"temporary executor", func(env node.Env) node.Env {
+			rsm.NewExecutor(env, rsm.NewKeyValue())
+			return env
+		}, false},
+	} {
+		for _, resends := range []bool{true, false} {
+			r := Run(s, implementation(func(env node.Env) node.Handler {
+				return &copier{env: env, executor: rsm.NewExecutor(c.prepare(env), rsm.NewKeyValue()), resends: resends}
+			}, nil), 1)
 			require.NoError(t, r.Err)
-			require.Equal(t, want, r.Failure.Invariant, "%s: %s", name, r.Violation)
+			require.Equal(t, c.checked && !resends, r.Failure.Invariant == leftBehind, "%s: %s", c.name, r.Violation)
+			require.Equal(t, !c.checked, slices.Contains(skippedIn(r), leftBehind), c.name)
 		}
 	}
 }
