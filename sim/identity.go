@@ -18,30 +18,6 @@ func identity(f Fault) uint64 {
 // hashedText returns the text that identity hashes. For the faults of this package, the text is
 // independent of String, so that descriptions can be reworded without changing any run.
 func hashedText(f Fault) string {
-	// The text for these faults is not their frozenText, which only identifies user-defined faults
-	// that embed them.
-	switch f := f.(type) {
-	// omit the source location, so that World.Aimed can fill it in without changing the fault's
-	// random stream
-	case CrashPoint:
-		return fmt.Sprintf("%s of %s for %v, %s", f.By, f.Target, f.Length, frozenSpan(f.Span))
-	case Downfall:
-		how := string(f.By)
-		if f.Spared > 0 {
-			how += fmt.Sprintf(" from all but %d", f.Spared)
-		}
-		if f.Direction != BothWays {
-			how += " " + string(f.Direction)
-		}
-		return fmt.Sprintf("%v after a server comes to lead, %s of it for %v, %s", f.After, how, f.Length, frozenSpan(f.Span))
-	case Echo:
-		return fmt.Sprintf("messages on %s come again with probability %g, %v later, %s",
-			frozenLinks(f.Target), f.Probability, f.Delay, frozenSpan(f.Span))
-	case FailedSync:
-		return fmt.Sprintf("syncs of %s fail and forget, %s", f.Target, frozenSpan(f.Span))
-	case SlowDisk:
-		return fmt.Sprintf("each sync takes %s %g times as long and %v more, %s", f.Target, f.factor(), f.PerSync, frozenSpan(f.Span))
-	}
 	if isBuiltIn(f) {
 		return frozenText(f)
 	}

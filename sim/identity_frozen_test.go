@@ -106,24 +106,7 @@ func TestIdentityOfEveryKind(t *testing.T) {
 		{0x879c99389a41aeed, Transfer{Instant: at, Target: AnyOne}},
 		{0xe29be103ddb27a05, Membership{Instant: at, Members: "S1+S2+S4"}},
 
-		// For these kinds, a user-defined fault that embeds the built-in fault is hashed using different text.
-		{0x30bf2d6f52ccf8da, inherited{CrashPoint{Span: span, Target: All, Length: 5}}},
-		{0xafc50cc12ef36712, inherited{CrashPoint{Span: span, Target: "S1", By: ByKill, Site: 3, Call: 2}}},
-		{0x945b86029f368999, inherited{CrashPoint{Span: span, Target: "S1", By: ByPower, After: "a.go:1"}}},
-		{0xdb0aa127ded4bff4, inherited{CrashPoint{Span: span, Target: "S1", By: ByTotalLoss, After: "a.go:1", Call: 2}}},
-		{0x3e1a91d6115cc232, inherited{CrashPoint{Span: span, Target: "S1", By: ByDisconnect, Starting: true}}},
-		{0x8df0d39499dbbaa8, inherited{CrashPoint{Span: span, Target: "S1", By: ByLongPause, Length: 5}}},
-		{0x8298fc424a6fe01a, inherited{Downfall{Span: span, By: ByCrash, After: delay, Length: mixed}}},
-		{0x85d00e0ef2c324f8, inherited{Downfall{Span: span, By: ByPause, Length: delay}}},
-		{0x4d5ea6c0c947c78e, inherited{Downfall{Span: span, By: ByIsolation, Length: delay}}},
-		{0x4825694b8bee983b, inherited{Downfall{Span: span, By: ByIsolation, Length: delay, Spared: 2, Direction: Outward}}},
-		{0xe275bea436453860, inherited{Echo{Span: span, Target: All, Probability: 0.1, Delay: delay}}},
-		{0x5fa36959839650e3, inherited{FailedSync{Span: span, Target: All}}},
-		{0x09e04e6ef6ee948e, inherited{SlowDisk{Span: span, Target: All, Factor: 2}}},
-		{0x5bd04a57bb0e2f13, inherited{SlowDisk{Span: span, Target: All, PerSync: delay}}},
-		{0xc495dc16476815be, inherited{SlowDisk{Span: span, Target: All, PerSync: delay, Factor: 2}}},
-
-		// Other ways to build on a built-in fault.
+		// User-defined faults that build on a built-in fault.
 		{0xb5698469a1cf8dd1, &Crash{Span: span, Target: All}},
 		{0x759fb620123478a5, inherited{inherited{Flapping{Partition: Partition{Span: span, Side: "S1"}, Period: 5}}}},
 		{0x5198548302f3ba3b, &extended{Partition{Span: span, Side: "S1"}}},
@@ -133,6 +116,9 @@ func TestIdentityOfEveryKind(t *testing.T) {
 	for _, test := range tests {
 		require.Equal(t, test.want, identity(test.fault), "%#v", test.fault)
 		pinned[test.fault.Kind()] = true
+		if isBuiltIn(test.fault) {
+			require.Equal(t, hashedText(test.fault), hashedText(inherited{test.fault}), "%#v", test.fault)
+		}
 	}
 	for _, kind := range faultKinds() {
 		require.True(t, pinned[kind], "add a %s fault to this test", kind)
