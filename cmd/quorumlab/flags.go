@@ -49,6 +49,22 @@ func readDecimals(c *cobra.Command) {
 	}
 }
 
+func init() { cobra.AddTemplateFunc("flagUsages", flagUsages) }
+
+// flagUsages returns the help text for flags, wrapped to the terminal width. It hides each value's
+// IsBoolFlag method, which would make pflag print "[=true|false]" after the flag's name.
+func flagUsages(flags *pflag.FlagSet) string {
+	plain := pflag.FlagSet{SortFlags: flags.SortFlags}
+	flags.VisitAll(func(f *pflag.Flag) {
+		shown := *f
+		if f.Value.Type() == "bool" {
+			shown.Value = struct{ pflag.Value }{f.Value}
+		}
+		plain.AddFlag(&shown)
+	})
+	return plain.FlagUsagesWrapped(helpColumns)
+}
+
 // setUsage is the help text for the --set flag.
 const setUsage = "override a setting or swarm field, as `NAME=VALUE`; repeatable"
 

@@ -127,7 +127,7 @@ Set NO_COLOR=1 to disable colours.`,
 		return fmt.Errorf("%w; see %s --help", explainFlagError(err), c.CommandPath())
 	})
 	root.SetVersionTemplate("quorumlab {{.Version}}\n")
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", fmt.Sprintf(".FlagUsagesWrapped %d ", helpColumns)))
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", " | flagUsages "))
 	root.AddCommand(newList(), newRun(), newReplay(), newShrink(), newWhen(), newBugs(), newControl(), newCompare(), newExperiment(), interruptible(newStory()), interruptible(newCheck()), interruptible(newExplore()), newMerge(), newPlay(), newGrade(), newMaelstrom(), newTest(), newServe(), newDrill(), newKeeper())
 	readDecimals(root)
 	completeFlags(root.Commands())
