@@ -8,20 +8,19 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/ast"
-	"github.com/yuin/goldmark/extension"
-	"github.com/yuin/goldmark/parser"
-	"github.com/yuin/goldmark/renderer/html"
-	"github.com/yuin/goldmark/text"
+	"github.com/yuin/goldmark/v2/ast"
+	"github.com/yuin/goldmark/v2/extension"
+	"github.com/yuin/goldmark/v2/parser"
+	"github.com/yuin/goldmark/v2/renderer/html"
+	"github.com/yuin/goldmark/v2/text"
 )
 
-// markdown is configured to pass raw HTML through, because the lessons use HTML to hide their
-// solutions. This is safe because we only render our own documentation.
-var markdown = goldmark.New(
-	goldmark.WithExtensions(extension.Table),
-	goldmark.WithParserOptions(parser.WithAutoHeadingID()),
-	goldmark.WithRendererOptions(html.WithUnsafe()),
+var (
+	markdownParser = parser.New(parser.WithExtensions(extension.TableParser), parser.WithAutoHeadingID())
+
+	// htmlRenderer is configured to pass raw HTML through, because the lessons use HTML to hide their
+	// solutions. This is safe because we only render our own documentation.
+	htmlRenderer = html.New(html.WithExtensions(extension.TableHTMLRenderer), html.WithUnsafe())
 )
 
 // playCommand matches a command that opens a link in the player.
@@ -39,7 +38,7 @@ var omittedText = regexp.MustCompile(`(?ms)^<!-- site: omit -->.*?^<!-- site: en
 // render converts the Markdown source to HTML, and sets the page's title and body.
 func (p *page) render(docs sources, name string, source []byte) error {
 	source = omittedText.ReplaceAll(source, nil)
-	document := markdown.Parser().Parse(text.NewReader(source))
+	document := markdownParser.Parse(source)
 	var nodes []ast.Node // collect the nodes first, since Walk cannot handle a changing tree
 	ast.Walk(document, func(n ast.Node, entering bool) (ast.WalkStatus, error) {
 		if entering {
@@ -52,7 +51,7 @@ func (p *page) render(docs sources, name string, source []byte) error {
 	for _, n := range nodes {
 		switch n := n.(type) {
 		case *ast.Heading:
-			heading := string(n.Lines().Value(source))
+			heading := text.NewLines(n.Source()).Str(source)
 			if label = "Show this run"; heading == "Challenge" {
 				label = "Start the challenge"
 			}
@@ -60,27 +59,30 @@ func (p *page) render(docs sources, name string, source []byte) error {
 				p.Title = strings.ReplaceAll(heading, "`", "")
 			}
 		case *ast.Link:
-			target, _, _ := strings.Cut(string(n.Destination), "#")
-			n.Destination = p.resolve(docs, name, n.Destination)
-			if n.Destination == nil {
+			link := n.Destination.Value(source)
+			resolved, available := p.resolve(docs, name, link)
+			n.Destination = literal(resolved)
+			if !available {
+				target, _, _ := strings.Cut(link, "#")
 				unlink(n, path.Join(path.Dir(name), target))
 			}
 		case *ast.Image:
-			n.Destination = p.resolve(docs, name, n.Destination)
+			resolved, _ := p.resolve(docs, name, n.Destination.Value(source))
+			n.Destination = literal(resolved)
 			if p.Lesson != "" {
 				linkToItself(n)
 			}
 		case *ast.HTMLBlock:
-			if m := playerComment.FindSubmatch(n.Lines().Value(source)); m != nil {
-				options = strings.Fields(string(m[1]))
+			if m := playerComment.FindStringSubmatch(n.Value.Str(source)); m != nil {
+				options = strings.Fields(m[1])
 			}
 		case *ast.RawHTML:
-			if m := stepComment.FindSubmatch(n.Segments.Value(source)); m != nil {
-				n.Parent().Parent().SetAttributeString("data-at", m[1]) // the comment's grandparent is the list item
+			if m := stepComment.FindStringSubmatch(n.Value.Str(source)); m != nil {
+				setAttribute(n.Parent().Parent(), "data-at", m[1]) // the comment's grandparent is the list item
 			}
-		case *ast.FencedCodeBlock:
-			m := playCommand.FindSubmatch(n.Lines().Value(source))
-			if m == nil {
+		case *ast.CodeBlock:
+			m := playCommand.FindStringSubmatch(n.Value.Str(source))
+			if m == nil || n.CodeBlockKind != ast.CodeBlockKindFenced {
 				continue
 			}
 			err := setOptions(p.addButton(n, label, m[1]), options)
@@ -91,7 +93,7 @@ func (p *page) render(docs sources, name string, source []byte) error {
 		}
 	}
 	var b bytes.Buffer
-	err := markdown.Renderer().Render(&b, source, document)
+	err := htmlRenderer.Render(&b, source, document)
 	p.Body = template.HTML(withUnbrokenFlags(b.String()))
 	return err
 }
@@ -109,30 +111,36 @@ func withUnbrokenFlags(body string) string {
 }
 
 // resolve rewrites a Markdown link to point to the corresponding page on the site, and records the
-// target so that it is published. It returns nil if the target is not available.
-func (p *page) resolve(docs sources, from string, link []byte) []byte {
-	file, anchor, _ := strings.Cut(string(link), "#")
+// target so that it is published. It returns false if the target is not available.
+func (p *page) resolve(docs sources, from, link string) (resolved string, available bool) {
+	file, anchor, _ := strings.Cut(link, "#")
 	if file == "" || strings.Contains(file, ":") {
-		return link
+		return link, true
 	}
 	file = path.Join(path.Dir(from), file)
 	if _, isFile := docs[file]; !isFile {
 		if file != "." && len(docs.entriesOf(file)) == 0 {
-			return nil
+			return "", false
 		}
 		file = path.Join(file, "README.md")
 	}
 	p.linked = append(p.linked, file)
-	return []byte(strings.TrimSuffix(p.Root+sitePath(file)+"#"+anchor, "#"))
+	return strings.TrimSuffix(p.Root+sitePath(file)+"#"+anchor, "#"), true
+}
+
+// literal returns s as a value in which Markdown's escapes and entities have no meaning.
+func literal(s string) text.SingleLineValue { return text.NewSingleLineValue(s, text.IdentityDecoder) }
+
+func setAttribute(n ast.Node, name, value string) {
+	n.SetAttribute(name, text.NewMultiLineValue(value, text.IdentityDecoder))
 }
 
 // linkToItself wraps an image in a link, so that clicking the image opens it at full size.
 func linkToItself(image *ast.Image) {
-	link, parent := ast.NewLink(), image.Parent()
-	link.Destination = image.Destination
-	link.SetAttributeString("class", []byte("figure"))
-	parent.ReplaceChild(parent, image, link)
-	link.AppendChild(link, image)
+	link := ast.NewLink(image.Destination)
+	setAttribute(link, "class", "figure")
+	image.Parent().ReplaceChild(image, link)
+	link.AppendChild(image)
 }
 
 // unlink replaces a link with its text, followed by the target's path in the repository. The site
@@ -140,23 +148,22 @@ func linkToItself(image *ast.Image) {
 func unlink(link *ast.Link, target string) {
 	parent := link.Parent()
 	for link.HasChildren() {
-		parent.InsertBefore(parent, link, link.FirstChild())
+		parent.InsertBefore(link, link.FirstChild())
 	}
-	parent.ReplaceChild(parent, link, ast.NewString(fmt.Appendf(nil, " (%s in the repository)", target)))
+	parent.ReplaceChild(link, ast.NewText(literal(" ("+target+" in the repository)")))
 }
 
 // addButton inserts a button that opens the player after the corresponding command. In lessons, the
 // button replaces the command, so that students do not need to install Go.
-func (p *page) addButton(command ast.Node, label string, link []byte) *ast.Link {
-	button := ast.NewLink()
-	button.Destination = []byte(p.Root + "index.html#" + string(link))
-	button.SetAttributeString("class", []byte("run"))
-	button.AppendChild(button, ast.NewString([]byte(label)))
+func (p *page) addButton(command ast.Node, label, link string) *ast.Link {
+	button := ast.NewLink(literal(p.Root + "index.html#" + link))
+	setAttribute(button, "class", "run")
+	button.AppendChild(ast.NewText(literal(label)))
 	paragraph, parent := ast.NewParagraph(), command.Parent()
-	paragraph.AppendChild(paragraph, button)
-	parent.InsertAfter(parent, command, paragraph)
+	paragraph.AppendChild(button)
+	parent.InsertAfter(command, paragraph)
 	if p.Lesson != "" {
-		parent.RemoveChild(parent, command)
+		parent.RemoveChild(command)
 		p.Player = true
 	}
 	return button
@@ -170,9 +177,9 @@ func setOptions(button *ast.Link, options []string) error {
 		if m == nil {
 			return fmt.Errorf("player: invalid option %q; want shows=PARTS, buttons=ACTIONS or span=70ms", option)
 		}
-		button.SetAttributeString("data-"+m[1], []byte(m[2]))
+		setAttribute(button, "data-"+m[1], m[2])
 		if m[1] == "span" {
-			button.ReplaceChild(button, button.FirstChild(), ast.NewString([]byte("Show the diagram")))
+			button.ReplaceChild(button.FirstChild(), ast.NewText(literal("Show the diagram")))
 		}
 	}
 	return nil
