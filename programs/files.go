@@ -258,7 +258,7 @@ func (inc *incarnation) resolve(dir int, path string, end lastLink) (t target, e
 		case !parent.is(syscall.S_IFDIR):
 			return t, syscall.ENOTDIR
 		case name == ".." && at != "":
-			at = at[:strings.LastIndexByte(at, '/')]
+			at, _, _ = strings.CutLast(at, "/")
 			t.file = above[len(above)-1]
 			above = above[:len(above)-1]
 			fallthrough

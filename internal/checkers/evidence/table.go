@@ -98,8 +98,8 @@ func faultColumns(all []Evidence, unit string) []column {
 	if len(kinds) <= maxKindsShown {
 		for _, kind := range kinds {
 			noun := all[0].nounOfHits(kind)
-			space := strings.LastIndex(noun, " ")
-			columns = append(columns, hits(kind, noun[:space], noun[space+1:]+"s"))
+			modifier, head, _ := strings.CutLast(noun, " ")
+			columns = append(columns, hits(kind, modifier, head+"s"))
 		}
 		return columns
 	}

@@ -70,8 +70,8 @@ func describeFrame(call, position string) string {
 	if !strings.HasSuffix(position, ":1") {
 		return position
 	}
-	qualified := path.Base(call[:strings.LastIndex(call, "(")])
-	_, function, _ := strings.Cut(qualified, ".")
+	qualified, _, _ := strings.CutLast(call, "(")
+	_, function, _ := strings.Cut(path.Base(qualified), ".")
 	return "function " + function
 }
 

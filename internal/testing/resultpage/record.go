@@ -110,7 +110,7 @@ func For(t T) *Part {
 	defer running.Unlock()
 	name := test.Name()
 	for running.parts[name] == nil && strings.Contains(name, "/") {
-		name = name[:strings.LastIndex(name, "/")]
+		name, _, _ = strings.CutLast(name, "/")
 	}
 	return running.parts[name]
 }

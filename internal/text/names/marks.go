@@ -18,7 +18,7 @@ func MarkDuring(mark, kind string) string { return mark + during + kind }
 // keys created by [MarkDuring], which count a coverage point during a particular kind of fault.
 func MarksAlone(counts map[string]int) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(counts)), func(key string) bool {
-		at := strings.LastIndex(key, during)
-		return at >= 0 && counts[key[:at]] > 0
+		plain, _, found := strings.CutLast(key, during)
+		return found && counts[plain] > 0
 	})
 }

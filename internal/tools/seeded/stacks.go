@@ -117,9 +117,7 @@ func sortGoroutines(all []Goroutines) {
 
 // functionName extracts the function name from a stack frame, omitting the package and arguments.
 func functionName(call string) string {
-	if at := strings.LastIndexByte(call, '('); at > 0 {
-		call = call[:at]
-	}
+	call, _, _ = strings.CutLast(call, "(")
 	return withoutPackage(call)
 }
 

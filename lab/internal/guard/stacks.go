@@ -36,9 +36,7 @@ func frames(stack []byte) (lines []string) {
 		if !in.Scan() || strings.HasPrefix(function, "quorumlab/sim.(*World)") {
 			break
 		}
-		if at := strings.LastIndexByte(function, '('); at > 0 { // drop the arguments, which are only raw numbers
-			function = function[:at]
-		}
+		function, _, _ = strings.CutLast(function, "(") // drop the arguments, which are only raw numbers
 		if strings.HasPrefix(function, "runtime.") || !strings.Contains(function, ".") || ForwardsJob(function) {
 			continue
 		}
