@@ -109,8 +109,8 @@ func newDiskRun(protocol string, seed uint64) *diskRun {
 func diskFaults(random *rand.Rand) (schedule sim.Schedule) {
 	targets := []sim.Target{sim.AnyOne, sim.AnyOne, sim.AnyOne, sim.Leader, sim.All}
 	for range 30 {
-		start := time.Duration(random.Int64N(int64(diskFaultsEnd - time.Second)))
-		span := sim.Between(start, start+time.Millisecond+time.Duration(random.Int64N(int64(400*time.Millisecond))))
+		start := random.N(diskFaultsEnd - time.Second)
+		span := sim.Between(start, start+time.Millisecond+random.N(400*time.Millisecond))
 		switch target := targets[random.IntN(len(targets))]; random.IntN(6) {
 		case 0:
 			schedule = append(schedule, sim.Partition{Span: span, Side: sim.AnyOne})

@@ -1,8 +1,6 @@
 package paxos
 
 import (
-	"time"
-
 	"quorumlab/node"
 )
 
@@ -16,5 +14,5 @@ func (s *Server) Disconnected(peer node.ID) {
 		return
 	}
 	s.heardLeader = false
-	s.env.SetTimer(LeaderTimer, time.Duration(s.env.Rand().Int64N(int64(s.config.HeartbeatInterval))))
+	s.env.SetTimer(LeaderTimer, s.env.Rand().N(s.config.HeartbeatInterval))
 }

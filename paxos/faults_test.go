@@ -21,9 +21,9 @@ func schedule(random *rand.Rand, until time.Duration) sim.Schedule {
 	directions := []sim.Direction{sim.BothWays, sim.Outward, sim.Inward}
 	var faults sim.Schedule
 	for range 5 + random.IntN(25) {
-		start := time.Duration(random.Int64N(int64(until - ms)))
+		start := random.N(until - ms)
 		longest := []time.Duration{3 * ms, 30 * ms, 300 * ms, seconds}[random.IntN(4)]
-		span := sim.Between(start, min(until, start+1+time.Duration(random.Int64N(int64(longest)))))
+		span := sim.Between(start, min(until, start+1+random.N(longest)))
 		switch random.IntN(5) {
 		case 0, 1:
 			faults = append(faults, sim.Crash{Span: span, Target: targets[random.IntN(len(targets))]})

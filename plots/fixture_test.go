@@ -32,7 +32,7 @@ func leaderCrash(name string, count int) Run {
 	}
 	for range count {
 		operation := Operation{
-			Call:    time.Duration(random.Int64N(int64(run.Length))),
+			Call:    random.N(run.Length),
 			Latency: time.Duration(3e6 * math.Exp(0.5*random.NormFloat64())),
 			Outcome: OK,
 		}

@@ -61,7 +61,7 @@ type scheduleBuilder struct {
 }
 
 func (b *scheduleBuilder) between(low, high time.Duration) time.Duration {
-	return low + time.Duration(b.Int64N(int64(high-low))).Truncate(time.Millisecond)
+	return low + b.N(high-low).Truncate(time.Millisecond)
 }
 
 // upTo returns a random number from 1 to limit, with a roughly log-uniform distribution.

@@ -17,8 +17,8 @@ func faults(seed uint64) sim.Schedule {
 	directions := []sim.Direction{sim.BothWays, sim.Outward, sim.Inward}
 	var schedule sim.Schedule
 	for range 12 {
-		start := time.Duration(random.Int64N(int64(9 * time.Second)))
-		span := sim.Between(start, start+time.Millisecond+time.Duration(random.Int64N(int64(time.Second))))
+		start := random.N(9 * time.Second)
+		span := sim.Between(start, start+time.Millisecond+random.N(time.Second))
 		target := targets[random.IntN(len(targets))]
 		switch random.IntN(3) {
 		case 0:

@@ -40,7 +40,7 @@ func (a *administrator) Timeout(node.Timer) {
 		random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 		a.toAll(rsm.ChangeMembership{ID: a.id, Servers: members[:1+random.IntN(len(members))]})
 	}
-	a.env.SetTimer(0, time.Duration(random.Int64N(int64(600*time.Millisecond))))
+	a.env.SetTimer(0, random.N(600*time.Millisecond))
 }
 
 // toAll sends a message to all servers. Only the leader acts on it.
@@ -135,11 +135,11 @@ func sweepFaults(seed uint64) sim.Schedule {
 	random := rand.New(rand.NewPCG(seed, 2))
 	schedule := faults(seed)
 	for range 3 {
-		start := time.Duration(random.Int64N(int64(9 * time.Second)))
+		start := random.N(9 * time.Second)
 		schedule = append(schedule, sim.ClockDrift{
 			Span: sim.Between(start, start+time.Second), Target: sim.AnyOne, Rate: random.Float64()*0.08 - 0.04,
 		}, sim.Pause{
-			Span: sim.Between(start, start+time.Duration(1+random.Int64N(int64(400*time.Millisecond)))), Target: sim.Leader,
+			Span: sim.Between(start, start+1+random.N(400*time.Millisecond)), Target: sim.Leader,
 		})
 	}
 	return schedule

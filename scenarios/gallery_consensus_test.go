@@ -339,7 +339,7 @@ func answeredPerSecond(r *lab.Result, from time.Duration) float64 {
 // the given time.
 func leaderCrashesAt(at time.Duration) func(*rand.Rand, int) sim.Schedule {
 	return func(r *rand.Rand, _ int) sim.Schedule {
-		start := at + time.Duration(r.Int64N(int64(500*ms))).Round(time.Microsecond)
+		start := at + r.N(500*ms).Round(time.Microsecond)
 		return sim.Schedule{sim.Crash{Span: sim.Between(start, 0), Target: sim.Leader}}
 	}
 }

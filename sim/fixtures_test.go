@@ -157,7 +157,7 @@ func (g *gossip) Timeout(t node.Timer) {
 		return
 	case t == 0:
 		g.env.Send(g.anybody(), rumour{Number: g.env.Rand().IntN(100)})
-		g.env.SetTimer(0, time.Duration(g.env.Rand().Int64N(int64(4*ms))))
+		g.env.SetTimer(0, g.env.Rand().N(4*ms))
 	default:
 		g.env.Disk().Sync()
 	}

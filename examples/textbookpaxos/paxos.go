@@ -170,7 +170,7 @@ func (s *Server) Start() {
 // resetElectionTimer chooses a random timeout, so that two proposers do not preempt each other
 // forever (§2.4).
 func (s *Server) resetElectionTimer() {
-	s.SetTimer(electionTimer, electionTimeout+time.Duration(s.Rand().Int64N(int64(electionTimeout))))
+	s.SetTimer(electionTimer, electionTimeout+s.Rand().N(electionTimeout))
 }
 
 // Timeout implements node.Handler.

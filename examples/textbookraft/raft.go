@@ -138,7 +138,7 @@ func (s *Server) restore(snapshot []byte) {
 }
 
 func (s *Server) resetElectionTimer() {
-	s.SetTimer(electionTimer, electionTimeout+time.Duration(s.Rand().Int64N(int64(electionTimeout))))
+	s.SetTimer(electionTimer, electionTimeout+s.Rand().N(electionTimeout))
 }
 
 // Timeout implements node.Handler.

@@ -66,7 +66,7 @@ func (s *leaderless) prepare() {
 	s.Ballot = (max(s.Ballot, s.promise(s.Applied+1, 0))/10+1)*10 + uint64(s.Env.ID())
 	s.Promises, s.proposed = make(map[node.ID]paper.Promise), paper.Proposal{}
 	s.Broadcast(paper.Prepare{Ballot: s.Ballot, Instance: s.Applied + 1})
-	s.Env.SetTimer(paper.AttemptTimer, 10*time.Millisecond+time.Duration(s.Env.Rand().Int64N(int64(90*time.Millisecond))))
+	s.Env.SetTimer(paper.AttemptTimer, 10*time.Millisecond+s.Env.Rand().N(90*time.Millisecond))
 }
 
 func (s *leaderless) Receive(from node.ID, m node.Message) {

@@ -3,7 +3,6 @@ package grading_test
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"quorumlab/docs/exercises/paxos/paper"
 	"quorumlab/node"
@@ -20,7 +19,7 @@ func (s *learner) Start() {
 }
 
 func (s *learner) wait() {
-	s.Env.SetTimer(paper.AttemptTimer, paper.MinPause+time.Duration(s.Env.Rand().Int64N(int64(paper.MinPause))))
+	s.Env.SetTimer(paper.AttemptTimer, paper.MinPause+s.Env.Rand().N(paper.MinPause))
 }
 
 func (s *learner) majority(count int) bool { return 2*count > len(s.Servers) }

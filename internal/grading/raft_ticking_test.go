@@ -53,7 +53,7 @@ func (s *tickingRaft) Start() {
 }
 
 func (s *tickingRaft) postpone() {
-	s.deadline = s.Env.Now() + paper.MinElectionTimeout + time.Duration(s.Env.Rand().Int64N(int64(paper.MinElectionTimeout)))
+	s.deadline = s.Env.Now() + paper.MinElectionTimeout + s.Env.Rand().N(paper.MinElectionTimeout)
 }
 
 func (s *tickingRaft) Timeout(node.Timer) {

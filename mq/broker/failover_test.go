@@ -62,7 +62,7 @@ func failoverTime(t *testing.T, protocol string, seed uint64, loss float64, faul
 		w.AddServer(func(env node.Env) node.Handler { return protocols[protocol](env, config, mq.New()) })
 	}
 	// Start the fault at a random point between two quorum checks.
-	start := 10*time.Second + time.Duration(rand.New(rand.NewPCG(seed, 0)).Int64N(int64(quorumTimeout)))
+	start := 10*time.Second + rand.New(rand.NewPCG(seed, 0)).N(quorumTimeout)
 	require.NoError(t, w.Run(start), "seed %d", seed)
 	former := w.Leader()
 	require.NotZero(t, former, "seed %d: no initial leader was elected", seed)

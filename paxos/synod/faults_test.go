@@ -88,7 +88,7 @@ func TestRandomFaults(t *testing.T) {
 		}, 2+random.IntN(2), 3+random.IntN(3), 30*ms)
 		var faults sim.Schedule
 		for range random.IntN(12) {
-			start := time.Duration(random.Int64N(int64(end - 100*ms)))
+			start := random.N(end - 100*ms)
 			span := sim.Between(start, start+time.Duration(1+random.IntN(100))*ms)
 			if random.IntN(2) == 0 {
 				faults = append(faults, sim.Crash{Span: span, Target: sim.AnyOne})

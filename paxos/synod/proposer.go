@@ -2,7 +2,6 @@ package synod
 
 import (
 	"fmt"
-	"time"
 
 	"quorumlab/internal/wal"
 	"quorumlab/node"
@@ -155,7 +154,7 @@ func (p *Proposer) receiveNack(m Nack) {
 		return
 	}
 	p.phase = pausing
-	pause := time.Duration(p.env.Rand().Int64N(int64(p.config.Backoff) + 1))
+	pause := p.env.Rand().N(p.config.Backoff + 1)
 	p.env.SetTimer(AttemptTimer, pause)
 }
 

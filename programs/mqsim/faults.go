@@ -135,7 +135,7 @@ func (g *generator) oneIn(n int) bool { return g.IntN(n) == 0 }
 
 // upTo returns a random duration from 1 ms up to limit, in whole milliseconds.
 func (g *generator) upTo(limit time.Duration) time.Duration {
-	return ms + time.Duration(g.Int64N(int64(limit))).Truncate(ms)
+	return ms + g.N(limit).Truncate(ms)
 }
 
 // nextSpan returns a span of the given length that starts at g.now, and advances g.now to its end.

@@ -150,7 +150,7 @@ func withDuration(d time.Duration, s lab.Scenario) lab.Scenario {
 // span returns the interval between from and to, in seconds, shifted later by a random offset of up
 // to 300 ms. The offset makes the fault hit a different phase of the protocol for each seed.
 func span(r *rand.Rand, from, to float64) sim.Span {
-	shift := time.Duration(r.Int64N(int64(300 * time.Millisecond)))
+	shift := r.N(300 * time.Millisecond)
 	second := func(s float64) time.Duration { return time.Duration(s*float64(time.Second)) + shift }
 	return sim.Between(second(from), second(to))
 }

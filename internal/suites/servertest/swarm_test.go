@@ -178,5 +178,5 @@ func lostLog(r *rand.Rand, _ int) sim.Schedule {
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
 func between(r *rand.Rand, low, high time.Duration) time.Duration {
-	return low + time.Duration(r.Int64N(int64(high-low))).Truncate(time.Microsecond)
+	return low + r.N(high-low).Truncate(time.Microsecond)
 }

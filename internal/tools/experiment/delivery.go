@@ -161,7 +161,7 @@ func (d delivery) scenario() lab.Scenario {
 // consumers.
 func (d delivery) faults(r *randv2.Rand, _ int) (faults sim.Schedule) {
 	moment := func(after time.Duration) time.Duration {
-		return after + time.Duration(r.Int64N(int64(100*time.Millisecond)))
+		return after + r.N(100*time.Millisecond)
 	}
 	start := moment(700 * time.Millisecond)
 	switch d.fault {

@@ -227,7 +227,7 @@ func (l *crashingLeader) Start() {
 		entries := len(l.servers) - 1 - i
 		l.env.Send(id, raft.AppendEntries{Term: 1, Entries: unequalLogs[:entries:entries]})
 	}
-	l.crash = time.Duration(l.env.Rand().Int64N(int64(l.interval)))
+	l.crash = l.env.Rand().N(l.interval)
 	l.env.SetTimer(0, l.crash)
 }
 
@@ -270,7 +270,7 @@ func (lt logCabinTimers) SetTimer(t node.Timer, after time.Duration) {
 	if t == raft.ElectionTimer {
 		after = after.Round(time.Millisecond)
 		if lt.late > 0 {
-			after += time.Duration(lt.Env.Rand().Int64N(int64(lt.late) + 1))
+			after += lt.Env.Rand().N(lt.late + 1)
 		}
 	}
 	lt.Env.SetTimer(t, after)

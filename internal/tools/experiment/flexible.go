@@ -139,7 +139,7 @@ func (f flexible) scenario() lab.Scenario {
 		Settle:   2 * time.Second,
 		Faults: func(r *randv2.Rand, _ int) (faults sim.Schedule) {
 			for at := 400 * time.Millisecond; at < 2500*time.Millisecond; at += 500 * time.Millisecond {
-				from := at + time.Duration(r.Int64N(int64(200*time.Millisecond)))
+				from := at + r.N(200*time.Millisecond)
 				faults = append(faults, sim.Crash{Span: sim.Between(from, from+150*time.Millisecond), Target: sim.Leader})
 			}
 			return faults

@@ -249,7 +249,7 @@ func (lr *logRecorder) check(config insync.Config, values []float64) error {
 // and C4 and C5 are the consumers.
 func (k kafka) faults(r *randv2.Rand) (faults sim.Schedule) {
 	const everybody = "all+C1" // all brokers and the controller
-	between := func(from, to time.Duration) time.Duration { return from + time.Duration(r.Int64N(int64(to-from))) }
+	between := func(from, to time.Duration) time.Duration { return from + r.N(to-from) }
 	start := between(700*time.Millisecond, 800*time.Millisecond)
 	last := sim.Machine(node.ID(k.replicas))
 	switch k.fault {

@@ -104,7 +104,7 @@ func (e splitElection) measure(seed uint64, values []float64) error {
 	w := sim.New(sim.Config{Seed: seed, Network: sim.Network{Latency: sim.Constant(latency)}})
 	// The old leader's last heartbeat reset all timers at time zero, and the leader crashed before
 	// its next heartbeat.
-	crash := time.Duration(rand(seed).Int64N(int64(e.config.HeartbeatInterval)))
+	crash := rand(seed).N(e.config.HeartbeatInterval)
 	for i := range e.config.Servers {
 		if i >= e.alive {
 			w.AddServer(func(node.Env) node.Handler { return silentMachine{} })

@@ -88,7 +88,7 @@ func randomNodes(r *rand.Rand, n int, sizes ...int) sim.Target {
 func (o *Options) faults(r *rand.Rand, nodes int) (all sim.Schedule) {
 	interval, limit := seconds(o.NemesisInterval), seconds(o.TimeLimit)
 	upTo := func(limit time.Duration) time.Duration {
-		return time.Duration(r.Int64N(int64(limit))).Truncate(time.Millisecond) + time.Millisecond
+		return r.N(limit).Truncate(time.Millisecond) + time.Millisecond
 	}
 	for _, name := range o.Nemesis {
 		for start := firstCall + upTo(min(2*interval, limit/2)); start < limit; {

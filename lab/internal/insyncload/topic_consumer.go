@@ -65,7 +65,7 @@ func newTopicConsumer(d *topicDriver, env node.Env, number int, load workload.Lo
 func (c *topicConsumer) Start() {
 	c.beat()
 	if c.CommitEvery > 0 { // stagger the members' commits
-		c.env.SetTimer(commitTimer, time.Duration(c.env.Rand().Int64N(int64(c.CommitEvery))))
+		c.env.SetTimer(commitTimer, c.env.Rand().N(c.CommitEvery))
 	}
 }
 

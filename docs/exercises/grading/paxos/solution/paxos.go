@@ -2,8 +2,6 @@
 package paxos
 
 import (
-	"time"
-
 	"quorumlab/docs/exercises/paxos/paper"
 	"quorumlab/node"
 	"quorumlab/rsm"
@@ -77,8 +75,8 @@ func (s *Server) Timeout(t node.Timer) {
 
 // pause restarts the attempt timer with a random timeout.
 func (s *Server) pause() {
-	spread := s.Env.Rand().Int64N(int64(paper.MaxPause - paper.MinPause))
-	s.Env.SetTimer(paper.AttemptTimer, paper.MinPause+time.Duration(spread))
+	spread := s.Env.Rand().N(paper.MaxPause - paper.MinPause)
+	s.Env.SetTimer(paper.AttemptTimer, paper.MinPause+spread)
 }
 
 // ballotsPerRound is greater than the highest server ID, which ensures that servers use disjoint

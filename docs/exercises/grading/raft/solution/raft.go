@@ -3,7 +3,6 @@ package raft
 
 import (
 	"slices"
-	"time"
 
 	"quorumlab/docs/exercises/raft/paper"
 	"quorumlab/node"
@@ -78,8 +77,8 @@ func (s *Server) Timeout(t node.Timer) {
 // ---- Elections (§5.2, §5.4.1) ----
 
 func (s *Server) resetElectionTimer() {
-	spread := s.Env.Rand().Int64N(int64(paper.MaxElectionTimeout - paper.MinElectionTimeout))
-	s.Env.SetTimer(paper.ElectionTimer, paper.MinElectionTimeout+time.Duration(spread))
+	spread := s.Env.Rand().N(paper.MaxElectionTimeout - paper.MinElectionTimeout)
+	s.Env.SetTimer(paper.ElectionTimer, paper.MinElectionTimeout+spread)
 }
 
 // observeTerm implements a rule from Figure 2: "If RPC request or response contains term T >
