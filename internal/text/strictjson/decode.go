@@ -65,24 +65,25 @@ func explain(text []byte, err error) error {
 	if e, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
 		// The grammar is valid, so the error concerns a key or the contents of a string.
 		const escapeLength = len(`\uFFFF`)
-		rest := text[e.ByteOffset:]
-		outermost, _, _ := strings.Cut(fieldPath(e.JSONPointer), ".")
+		field, problem, rest := e.JSONPointer, e.Err, text[e.ByteOffset:]
 		switch {
 		case e.Err == jsontext.ErrDuplicateName && jsontext.Value(text).IsValid(): // the keys differ in case
-			return fmt.Errorf("%s: duplicate field", e.JSONPointer.LastToken())
+			field, problem = field.Parent(), fmt.Errorf("%s: duplicate field", field.LastToken())
 		case e.Err == jsontext.ErrDuplicateName:
-			return fmt.Errorf("%s: duplicate key", e.JSONPointer.LastToken())
+			field, problem = field.Parent(), fmt.Errorf("%s: duplicate key", field.LastToken())
 		case rest[0] == '\\':
-			return inField(outermost, fmt.Errorf("%s is an unpaired UTF-16 surrogate", rest[:escapeLength]))
+			problem = fmt.Errorf("%s is an unpaired UTF-16 surrogate", rest[:escapeLength])
 		}
-		return inField(outermost, e.Err)
+		outermost, _, _ := strings.Cut(fieldPath(field), ".")
+		return inField(outermost, problem)
 	}
 	e, ok := errors.AsType[*json.SemanticError](err)
 	if !ok {
 		return err
 	}
 	mistyped := MistypedError{Field: fieldPath(e.JSONPointer), Got: kindNames[e.JSONKind], Want: Wanted(e.GoType)}
-	methodWasCalled := hasMethod[json.Unmarshaler](e.GoType) || e.JSONKind == jsontext.KindString // UnmarshalText only receives strings
+	// An UnmarshalJSON method receives every kind of value, but UnmarshalText receives only strings.
+	methodWasCalled := hasMethod[json.Unmarshaler](e.GoType) || e.JSONKind == jsontext.KindString
 	switch {
 	case e.Err == json.ErrUnknownName:
 		return fmt.Errorf("unknown field %q", e.JSONPointer.LastToken())

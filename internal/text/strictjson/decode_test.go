@@ -59,7 +59,7 @@ var looseTrees = map[string]string{
 	`{"name":"\ud800"}`:                `name: \ud800 is an unpaired UTF-16 surrogate`,
 	`{"raw":{"a":["\udc00\ud800"]}}`:   `raw: \udc00 is an unpaired UTF-16 surrogate`,
 	"{\"name\":\"\xff\"}":              "name: invalid UTF-8",
-	`{"children":[{"one":1,"one":1}]}`: "one: duplicate key",
+	`{"children":[{"one":1,"one":1}]}`: "children: one: duplicate key",
 }
 
 var validTrees = []string{
