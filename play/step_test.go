@@ -183,3 +183,24 @@ func TestWarningsFromSkippedStepsAreReported(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, s.Warnings, 1)
 }
+
+// Leaving a trace in the middle of a command must not look like a difference from the saved results.
+func TestLeavingTraceAtAnyStepReportsNoDifference(t *testing.T) {
+	var engine Engine
+	partial := 0
+	for _, name := range []string{"election", "duel", "phases"} {
+		whole, err := engine.stepsOf("step/" + name)
+		require.NoError(t, err)
+		for i, m := range whole.Moments {
+			if m.Do == whole.Commands[m.Command].Do {
+				continue
+			}
+			left, err := engine.step(whole.Protocol, whole.Trace, i+1, "drop")
+			if err == nil { // there may be no message to drop
+				assert.Zero(t, left.Differs, "%s/%d", name, i+1)
+				partial++
+			}
+		}
+	}
+	assert.Greater(t, partial, 10)
+}
