@@ -18,8 +18,9 @@ type challenge struct {
 	// that the student solves by stepping through a trace set stepsSolved instead.
 	reached     func(r *recording.Run) (at time.Duration, ok bool)
 	stepsSolved func(s Steps) bool
-	// hint describes what a simulated run still needs in order to solve the challenge. Challenges
-	// that the student solves by stepping through a trace set stepHint instead.
+	// hint describes what a simulated run still needs in order to solve the challenge. Its argument
+	// ends at the time shown. Challenges that the student solves by stepping through a trace set
+	// stepHint instead.
 	hint     func(r *recording.Run) string
 	stepHint func(s Steps) string
 	// backlogHint is set for challenges that use the interactive backlog figure. It describes the
@@ -69,7 +70,7 @@ func (e *Engine) handleChallenge(name string, input []byte) (any, error) {
 	case err != nil:
 		return nil, err
 	case !ok:
-		return unsolved(c.hint(run)), nil
+		return unsolved(c.hint(runUntil(run, now))), nil
 	case at > now.At:
 		return verdict{Text: "Challenge: keep playing to see what happens."}, nil
 	}

@@ -168,3 +168,23 @@ func TestPaxosChallengeExplainsMistimedAttempt(t *testing.T) {
 	assert.Contains(t, judge(t, "paxos", fmt.Sprintf(hint, "S5", 900)).Text, "S5 ")
 	assert.Contains(t, judge(t, "paxos", lateCandidate).Text, "S2 is missing a command and starts an election, but S4 wins")
 }
+
+// A hint describes the run up to the time shown, although the engine knows how the run continues.
+func TestHintsIgnoreLaterEvents(t *testing.T) {
+	const (
+		write     = "sandbox-reads/backup/1?v=7&faults=request,at=301ms,from=C1,to=S1&at="
+		failover  = "sandbox/paxos/1?v=7&faults=request,at=400ms,from=C1;crash,start=700ms,target=S1&at="
+		published = "queue-sandbox/raft/1?v=7&faults=action,at=1s,target=C1,do=publish&at="
+	)
+	for _, c := range []struct{ challenge, link, want string }{
+		{"what-is-correct", write + "301ms", "No write has been acknowledged."},
+		{"what-is-correct", write + "400ms", "A write has been acknowledged,"},
+		{"paxos", failover + "401ms", "No command has been chosen."},
+		{"paxos", failover + "2s", "No server has started an election"},
+		{"a-queue", published + "900ms", noMessage},
+		{"a-queue", published + "9s", "processed twice"},
+		{"raft", "sandbox/raft/1?v=7&faults=request,at=400ms,from=C1;crash,start=500ms,target=S1&at=510ms", "No new leader has been elected"},
+	} {
+		assert.Contains(t, judge(t, c.challenge, c.link).Text, c.want, c.link)
+	}
+}
