@@ -163,6 +163,18 @@ func TestHTMLCommentsInLessonConfigurePlayer(t *testing.T) {
 	assert.ErrorContains(t, err, `invalid option "hides=roles"`)
 }
 
+func TestFiguresLinkToThemselves(t *testing.T) {
+	figure := &fstest.MapFile{Data: []byte("# Title\n![A plot](plot.svg)\n")}
+	files, err := Files(fstest.MapFS{
+		"docs/course/01-first.md": figure, "docs/course/plot.svg": {},
+		"docs/gallery/README.md": figure, "docs/gallery/plot.svg": {},
+	})
+	require.NoError(t, err)
+	for _, page := range []string{"course/01-first.html", "docs/gallery/index.html"} {
+		assert.Regexp(t, `<a href="[^"]*plot.svg" class="figure"><img`, string(files[page]), page)
+	}
+}
+
 func TestCommandsAreRenderedAsButtons(t *testing.T) {
 	const command = "```\ngo run ./cmd/quorumlab play 'sandbox/raft/1?at=1s&faults=crash,start=1s,target=S1+S2'\n```\n"
 	files, err := Files(fstest.MapFS{

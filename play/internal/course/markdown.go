@@ -69,9 +69,7 @@ func (p *page) render(docs sources, name string, source []byte) error {
 		case *ast.Image:
 			resolved, _ := p.resolve(docs, name, n.Destination.Value(source))
 			n.Destination = literal(resolved)
-			if p.Lesson != "" {
-				linkToItself(n)
-			}
+			linkToItself(n)
 		case *ast.HTMLBlock:
 			if m := playerComment.FindStringSubmatch(n.Value.Str(source)); m != nil {
 				options = strings.Fields(m[1])
