@@ -106,6 +106,9 @@ func (s selector) writePage(w io.Writer, shown selection) error {
 		initial := names.Truncate(formatValue(s.model.stateIn(shown, &first)), 200)
 		unordered = append(unordered, porcupine.Annotation{Tag: "initial state", Description: initial, Start: first.Call})
 	}
+	if shown.extent != "" {
+		unordered = append(unordered, porcupine.Annotation{Tag: "excerpt", Description: shown.extent, Start: first.Call, End: all.end()})
+	}
 	info.AddAnnotations(unordered)
 	return porcupine.Visualize(model, info, w)
 }
