@@ -189,6 +189,9 @@ var sentenceClaims = map[string]func(c claim) bool{
 			return stamp(o.Ended) == c.at && strings.HasPrefix(o.Answer(), c.m[2]) && isNear(stamp(o.Latency()), parseMilliseconds(c.m[4]))
 		})
 	},
+	`(S\d+) redirects (C\d+) to (S\d+)`: func(c claim) bool {
+		return c.saw(c.now(), sim.Sent, c.m[1], c.m[2]) && c.saw(period{c.at, c.end}, sim.Sent, c.m[2], c.m[3])
+	},
 	`(C\d+) still has no response to .*`: func(c claim) bool {
 		return c.hasOperation(c.m[1], func(o Operation) bool {
 			return stamp(o.Ended) == c.at && o.Outcome == linearizability.OutcomeUnknown

@@ -100,8 +100,21 @@ func (n *narrator) addOperation(o Operation) (attempts []*causal.Journey, reply 
 		n.events = append(n.events, ended)
 	default:
 		n.events = append(n.events, called, ended)
+		if reply != nil && reply.From != attempts[0].To && n.Topic != Waiting { // describeAttempts lists a waiting client's redirects
+			n.addRedirect(attempts[0], reply)
+		}
 	}
 	return attempts, reply
+}
+
+// addRedirect adds the redirect, if any, that led a request to the server that completed it.
+func (n *narrator) addRedirect(request, reply *causal.Journey) {
+	for _, m := range slices.Backward(n.replies(request, reply.Cause)) {
+		if body, _ := m.Body.(rsm.Reply); m.Redirects && body.Leader == reply.From && m.DeliveredBy(reply.Cause) {
+			n.add(m.Cause, Event{Text: fmt.Sprintf("%s redirects %s to %s.", n.name(m.From), n.name(m.To), n.name(reply.From)), Distance: 1})
+			return
+		}
+	}
 }
 
 func (n *narrator) describeResponder(reply *causal.Journey) string {
