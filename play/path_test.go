@@ -45,7 +45,7 @@ func TestStudyPointLinksToCriticalPath(t *testing.T) {
 		require.NoError(t, err)
 		path := pathOfLink(t, new(Engine), text)
 		require.NotNil(t, path, text)
-		assert.True(t, slices.ContainsFunc(path.Parts, func(p recording.PathPart) bool { return p.Name == part }))
+		assert.True(t, slices.ContainsFunc(path.Parts, func(p recording.PathPart) bool { return p.Name == study.PartLabel(part) }))
 
 		at, err := time.ParseDuration(link.At)
 		require.NoError(t, err)

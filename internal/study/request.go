@@ -34,6 +34,9 @@ type Request struct {
 	Distribution bool `json:"distribution,omitempty"`
 	Timeline     bool `json:"timeline,omitempty"`
 	AlignAt      int  `json:"alignAt,omitempty"`
+
+	// IsOnPage specifies that the results are for the Plots page, so advice must refer to its form.
+	IsOnPage bool `json:"-"`
 }
 
 // Study converts the request to a Study. As with [New], error messages start with the name of the
@@ -45,6 +48,7 @@ func (r Request) study(labels []string) (s Study, err error) {
 	s = Study{Title: r.Title, Subtitle: r.Subtitle, Seeds: r.Seeds, FirstSeed: r.Seed, Margin: r.Margin, Why: r.Why, isCommand: true}
 	s.Distribution, s.Timeline, s.AlignAt = r.Distribution, r.Timeline, r.AlignAt
 	s.GroupBy = Grouping(r.GroupBy)
+	s.isOnPage = r.IsOnPage
 	if s.Scenario, err = lab.ByName(r.Scenario); err != nil {
 		return s, err
 	}

@@ -1,9 +1,12 @@
 package critical
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
-// Part identifies a latency component, such as network or disk time. Its value appears in tables,
-// legends and saved files.
+// Part identifies a latency component, such as network or disk time. Its value appears in saved files,
+// whereas people see its [Part.Label].
 type Part string
 
 // Components of an operation's latency.
@@ -96,10 +99,10 @@ func Parts() (all []Part) {
 	return all
 }
 
-// PartNamed returns the component with the given name or phrase, since reports print both.
+// PartNamed returns the component with the given stored name, label or phrase.
 func PartNamed(name string) Part {
 	for _, d := range descriptions {
-		if d.phrase == name {
+		if d.phrase == name || d.part.Label() == name {
 			return d.part
 		}
 	}
@@ -119,3 +122,6 @@ func (p Part) Phrase() string {
 	}
 	return descriptions[p.Rank()].phrase
 }
+
+// Label returns the name of p in tables and legends.
+func (p Part) Label() string { return strings.TrimPrefix(p.Phrase(), "the ") }
