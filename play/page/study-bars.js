@@ -38,6 +38,18 @@
   }
 
   /**
+   * valueLabel returns a bar's value. It stands on the bar, beside the whisker, because a smaller value
+   * would appear higher above a longer whisker. It is turned if the bar is narrow.
+   * @type {(text: string, middle: number, top: number, width: number) => SVGElement}
+   */
+  function valueLabel(text, middle, top, width) {
+    if (text.length * letterWidth <= width / 2) return shape("text", { class: "small", x: middle + 6, y: top - 4 }, text);
+    const lineHeight = 14;
+    const fits = width / 2 + 4 >= lineHeight;
+    return shape("text", { class: "small", transform: `translate(${middle + lineHeight},${top - 4}) rotate(-90)` }, fits ? text : "");
+  }
+
+  /**
    * bar returns a link for the point, which is its number above the bar, and one for each part.
    * @type {(curve: StudyCurve, point: StudyPoint, middle: number, width: number, y: StudyScale) => SVGElement}
    */
@@ -49,9 +61,7 @@
     const left = middle - width / 2;
     const top = point.atLeast || point.noUpperBound ? y(point.y) - arrowLength : y(point.high ?? point.y);
     const target = shape("rect", { class: "target", x: left, y: top - 28, width, height: y(point.y) - top + 28, rx: 6 });
-    const text = rounded(point.y);
-    const total = shape("text", { class: "small", x: middle, y: top - 7, "text-anchor": "middle" }, text.length * letterWidth > width + 8 ? "" : text);
-    const group = shape("g", {}, link(curve, point, null, target, total));
+    const group = shape("g", {}, link(curve, point, null, target, valueLabel(rounded(point.y), middle, y(point.y), width)));
     let below = 0;
     for (const part of point.parts ?? []) {
       const box = { x: left, y: y(below + part.value), width, height: y(below) - y(below + part.value) };
@@ -81,7 +91,7 @@
    */
   function chart(panel, width) {
     const { group, place, letters, turnsNames } = sizesOf(panel, width);
-    const { parts: grid, y } = verticalAxis({ ...panel.y, min: 0, log: false }, width, margin.top + 26); // so that parts add up
+    const { parts: grid, y } = verticalAxis({ ...panel.y, min: 0, log: false }, width, panel.height ?? height, margin.top + 26); // so that parts add up
     const bottom = y(0);
     const nameHeight = turnsNames ? letters * letterWidth + 8 : letters && 20;
     const labels = [];
@@ -98,7 +108,7 @@
       const text = panel.x.names?.[value] ?? tickText(value);
       labels.push(shape("text", { x: centre, y: bottom + nameHeight + 20, "text-anchor": "middle" }, shortened(text, group), shape("title", {}, text)));
     }
-    const tall = height + nameHeight;
+    const tall = (panel.height ?? height) + nameHeight;
     labels.push(shape("text", { class: "axis", x: (margin.left + width - 12) / 2, y: tall - 6, "text-anchor": "middle" }, panel.x.label));
     return picture(panel, width, tall, shape("g", {}, ...grid), shape("g", {}, ...labels), ...bars);
   }

@@ -99,7 +99,7 @@
       curves.push(group);
       links.push(targets);
     }
-    return picture(panel, width, height, grid, ...curves, ...links);
+    return picture(panel, width, panel.height ?? height, grid, ...curves, ...links);
   }
 
   /** Returns the faults of a timeline. @type {(panel: StudyPanel, x: StudyScale, width: number) => SVGElement} */
@@ -107,7 +107,7 @@
     const group = shape("g", {});
     let free = 0; // where the last label ends
     for (const { start, end, label } of panel.shades ?? []) {
-      const box = { x: x(start), y: margin.top, width: Math.max(x(end) - x(start), 2), height: height - margin.top - margin.bottom };
+      const box = { x: x(start), y: margin.top, width: Math.max(x(end) - x(start), 2), height: (panel.height ?? height) - margin.top - margin.bottom };
       group.append(shape("rect", { class: "shade", ...box }));
       const left = Math.max(Math.min(x(start), width - 7 * label.length), 0);
       if (left < free) continue;
@@ -156,7 +156,14 @@
       curves.push(group);
       links.push(shape("g", { style: look.colour }, ...stepLinks(curve, x, y)));
     }
-    return picture(panel, width, height, shades(panel, x, width), grid, ...curves, ...links);
+    return picture(panel, width, panel.height ?? height, shades(panel, x, width), grid, ...curves, ...links);
+  }
+
+  /** bandLegend returns an item for the bands, if the charts contain any. @param {SVGElement[]} charts */
+  function bandLegend(charts) {
+    if (!charts.some((one) => one.querySelector(".band"))) return [];
+    const sample = shape("svg", { width: 24, height: 16, style: "color: var(--muted)" }, shape("rect", { class: "band", width: 24, height: 16 }));
+    return [play.make("li", {}, sample, "95 % confidence interval")];
   }
 
   /**
@@ -188,5 +195,5 @@
     return items;
   }
 
-  play.studyChart = { chart, view, curveLegend, arrowLegend };
+  play.studyChart = { chart, view, curveLegend, bandLegend, arrowLegend };
 })();

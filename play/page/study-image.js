@@ -14,6 +14,7 @@
 
 (() => {
   const imageWidth = 1120;
+  const minImageHeight = imageWidth * 9 / 16;
   const padding = 28;
   const innerWidth = imageWidth - 2 * padding;
   const gap = 12;
@@ -107,9 +108,12 @@
       this.y += Math.max(...charts.map((chart) => Number(chart.getAttribute("height")))) + gap;
     }
 
+    /** Returns the height that the contents need. */
+    height() { return this.y + padding - gap; }
+
     /** @returns {SvgImage} */
     finish() {
-      const height = Math.ceil(Math.max(this.y + padding - gap, imageWidth * 9 / 16));
+      const height = Math.ceil(Math.max(this.height(), minImageHeight));
       const patterns = [...document.querySelectorAll("pattern")].map((pattern) => new XMLSerializer().serializeToString(pattern));
       const image = new play.SvgPen();
       image.box(0, 0, imageWidth, height, { fill: play.colour("paper") });
@@ -118,15 +122,18 @@
     }
   }
 
+  /** @param {StudyPanel[]} panels */
+  const columnsOf = (panels) => (panels.length === 4 ? 2 : Math.min(panels.length, 3));
+
   /**
-   * Returns the image of a figure.
+   * Lays out a figure.
    * @param {StudyPanel[]} panels
    * @param {(panels: StudyPanel[], widthOf: () => number) => StudyDrawing} draw
    * @param {StudyImageText} text
-   * @returns {SvgImage}
+   * @returns {Sheet}
    */
-  play.studyImage = (panels, draw, { title, finding, caption, notes }) => {
-    const columns = panels.length === 4 ? 2 : Math.min(panels.length, 3);
+  function layOut(panels, draw, { title, finding, caption, notes }) {
+    const columns = columnsOf(panels);
     const width = Math.floor((innerWidth + gap) / columns) - gap;
     const { charts, legend } = draw(panels, () => width);
     const categories = new Set(panels.map((panel, i) => categoriesOf(panel, charts[i])));
@@ -143,6 +150,16 @@
     for (const line of categories) sheet.write(line, { size: 13 });
     sheet.write(caption, { size: 14, colour: "muted" });
     sheet.write(notes.join(" "), { size: 14, colour: "muted" });
-    return sheet.finish();
+    return sheet;
+  }
+
+  /**
+   * Returns the image of a figure. The charts take all the height that the text leaves.
+   * @type {(...figure: Parameters<typeof layOut>) => SvgImage}
+   */
+  play.studyImage = (panels, draw, text) => {
+    const spare = Math.max(minImageHeight - layOut(panels, draw, text).height(), 0);
+    const height = play.studyMarks.height + Math.floor(spare / Math.ceil(panels.length / columnsOf(panels)));
+    return layOut(panels.map((panel) => ({ ...panel, height })), draw, text).finish();
   };
 })();

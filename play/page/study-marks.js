@@ -25,7 +25,7 @@
  */
 /** @typedef {{name: string, protocol: string, points: StudyPoint[]}} StudyCurve */
 /** @typedef {{start: number, end: number, label: string}} StudyShade */
-/** @typedef {{heading: string, x: StudyAxis, y: StudyAxis, curves: StudyCurve[], shades?: StudyShade[]}} StudyPanel */
+/** @typedef {{heading: string, x: StudyAxis, y: StudyAxis, curves: StudyCurve[], shades?: StudyShade[], height?: number}} StudyPanel only a saved image sets the height */
 /** @typedef {(value: number) => number} StudyScale */
 
 (() => {
@@ -110,11 +110,12 @@
    * verticalAxis returns the horizontal lines with their numbers, and the scale.
    * @param {StudyAxis} wanted
    * @param {number} width
+   * @param {number} tall the height of the chart
    * @param {number} top
    */
-  function verticalAxis(wanted, width, top = margin.top) {
+  function verticalAxis(wanted, width, tall, top = margin.top) {
     const axis = { ...wanted, max: wanted.max > wanted.min ? wanted.max : wanted.min + 1 };
-    const y = scale(axis, height - margin.bottom, top);
+    const y = scale(axis, tall - margin.bottom, top);
     const parts = roundTicks(axis).flatMap((tick) => [
       shape("line", { class: "grid", x1: margin.left, x2: width - margin.right + 12, y1: y(tick), y2: y(tick) }),
       shape("text", { x: margin.left - 6, y: y(tick) + 5, "text-anchor": "end" }, tickText(tick)),
@@ -128,11 +129,12 @@
    * @param {number} width
    */
   function axes(panel, width) {
-    const bottom = height - margin.bottom;
+    const tall = panel.height ?? height;
+    const bottom = tall - margin.bottom;
     const right = width - margin.right;
     const { names, labels } = panel.x;
     const x = scale(names ? { min: -0.5, max: names.length - 0.5, log: false } : panel.x, margin.left + 16, right);
-    const { parts, y } = verticalAxis(panel.y, width);
+    const { parts, y } = verticalAxis(panel.y, width, tall);
     const ticks = names ? [...names.keys()] : panel.x.ticks ?? roundTicks(panel.x);
     let free = -Infinity; // where the last label ends
     for (const [i, tick] of ticks.entries()) {
@@ -142,7 +144,7 @@
       parts.push(shape("text", { x: x(tick), y: bottom + 22, "text-anchor": "middle" }, text));
       free = x(tick) + 4 * text.length + 4;
     }
-    parts.push(shape("text", { class: "axis", x: (margin.left + right) / 2, y: height - 6, "text-anchor": "middle" }, panel.x.label));
+    parts.push(shape("text", { class: "axis", x: (margin.left + right) / 2, y: tall - 6, "text-anchor": "middle" }, panel.x.label));
     return { grid: shape("g", {}, ...parts), x, y };
   }
 

@@ -1,9 +1,15 @@
 package browser
 
 import (
+	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp/kb"
+
 	"quorumlab/internal/study"
+	"quorumlab/play/site"
 )
 
 const studyEnded = `document.querySelector("#study-sentence").textContent !== "" && !document.querySelector("#study-results").hidden`
@@ -67,4 +73,56 @@ func TestOverloadedPointsAreMarked(t *testing.T) {
 	until(t, ctx, studyEnded)
 	until(t, ctx, `document.querySelector('a[aria-label$=": overloaded"]') && document.querySelector("#study-legend").textContent.includes("overloaded")`)
 	picture(t, ctx, "study-overloaded")
+}
+
+func TestStudyKeepsSettingsInAnotherScenario(t *testing.T) {
+	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=latency=1ms&set=duration=1s&set=servers=3&set=read-share=0.5&measure=p50&seeds=3")
+	until(t, ctx, studyEnded)
+	do(t, ctx, setValue("#study-scenario", "queue-steady"))
+	until(t, ctx, `location.hash.includes("scenario=queue-steady") && play.find("#problem").textContent.includes("read-share=0.5") && `+studyEnded)
+	if got := ask[string](t, ctx, `play.find("#study-set").value`); got != "duration=1s servers=3" {
+		t.Errorf("the settings are %q", got)
+	}
+}
+
+func TestEnterRetriesFailedStudy(t *testing.T) {
+	for _, call := range []string{"study", "study-choices"} {
+		mux := http.NewServeMux()
+		mux.Handle("/", site.Handler())
+		mux.HandleFunc("/call/"+call, hangUp)
+		server := newRestartable(t, mux)
+		ctx := read(t, server.URL+"/study.html#scenario=steady&vary=servers=3&set=duration=1s&measure=p50&seeds=3")
+		until(t, ctx, `!play.find("#problem").hidden`)
+		server.serve(site.Handler())
+		do(t, ctx, typeInto("#study-values", kb.Enter))
+		until(t, ctx, `play.find("#problem").hidden && `+studyEnded)
+	}
+}
+
+func TestSavedPlotFillsItsImage(t *testing.T) {
+	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=servers=3,5&set=duration=1s&measure=leaderless&seeds=3")
+	until(t, ctx, studyEnded)
+	svg := downloadBy(t, ctx, click(`#study-save [data-save="svg"]`)).Content
+	if !strings.Contains(charactersIn(t, svg), withoutSpace("95 % confidence interval")) {
+		t.Error("the legend does not explain the band")
+	}
+	blank := call[float64](t, ctx, `(text) => {
+		const image = document.body.appendChild(new DOMParser().parseFromString(text, "image/svg+xml").documentElement);
+		const { bottom, height } = image.getBoundingClientRect();
+		return (bottom - Math.max(...[...image.querySelectorAll("text")].map((e) => e.getBoundingClientRect().bottom))) / height;
+	}`, string(svg))
+	if blank > 0.06 {
+		t.Errorf("the lowest %.0f%% of the image is blank", 100*blank)
+	}
+}
+
+func TestBarValueStandsOnItsBar(t *testing.T) {
+	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=faults=crash,start=600ms,target=leader&set=duration=1500ms&set=clients=2&measure=gap&seeds=3")
+	until(t, ctx, studyEnded)
+	picture(t, ctx, "study-bar-values")
+	gaps := ask[[]float64](t, ctx, `[...document.querySelectorAll("#study-panels g:has(> .whisker)")].map((bar) =>
+		Math.min(...[...bar.querySelectorAll(".outline")].map((e) => e.getBoundingClientRect().top)) - bar.querySelector("text").getBoundingClientRect().bottom)`)
+	if len(gaps) != 2 || slices.Max(gaps) > 5 {
+		t.Errorf("the values are %v pixels above their bars", gaps)
+	}
 }
