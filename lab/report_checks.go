@@ -27,7 +27,23 @@ func (r *Result) Checks() runrecord.Checks {
 	for _, i := range r.CheckedInvariants() {
 		checks.Properties = append(checks.Properties, c.property(i))
 	}
+	if followUp := r.extent.followUp; followUp != nil {
+		checks.Properties = withFollowUp(checks.Properties, violationAt(followUp, 0))
+	}
 	return checks
+}
+
+// withFollowUp makes the result for a property unknown because a follow-up run violates it. The
+// violation is not an event of the run that the player shows, so it has no time and no cross.
+func withFollowUp(properties []runrecord.Property, v runrecord.Violation) []runrecord.Property {
+	i := slices.IndexFunc(properties, func(p runrecord.Property) bool { return p.Name == v.Name })
+	if i < 0 {
+		i = len(properties)
+		properties = append(properties, runrecord.Property{Name: v.Name, Text: v.Name})
+	}
+	properties[i].HeldUntil = 0
+	properties[i].Doubt = "A follow-up run, which is not shown here, found a violation. " + v.Headline
+	return properties
 }
 
 // checkReport collects the result of [Result.Checks].
@@ -58,7 +74,26 @@ func (c *checkReport) property(i node.Invariant) runrecord.Property {
 	if from, isViolated := c.violatedFrom[i.Name]; isViolated && from < p.HeldUntil {
 		p.HeldUntil, p.Doubt = from, undated
 	}
+	if waiver := c.waiverOf(i.Name); waiver != "" && p.HeldUntil == runrecord.Throughout {
+		p.HeldUntil, p.Doubt, p.Waived = 0, waiver, true
+	}
 	return p
+}
+
+// waiverOf describes how a run that passes the named check of a queue still does what the name
+// forbids. It returns "" if the run does no such thing.
+func (c *checkReport) waiverOf(name string) string {
+	switch m := c.Messages; {
+	case m == nil:
+		return ""
+	case name == "Lost Message" && m.Lost > 0:
+		return "This run loses messages, which its configuration allows."
+	case name == "Duplicate Message" && m.Duplicated > 0:
+		return "This run delivers messages more than once, which its configuration allows."
+	case name == "Lease Exclusion" && m.WorksAtOnce() > 0:
+		return "Two consumers process the same message concurrently, which a lease cannot prevent once it has expired."
+	}
+	return ""
 }
 
 // acceptedUntil returns how much of the run the checker of a property accepted, and why it accepted no more.
@@ -154,7 +189,7 @@ func timeOfReturn(r *Result, logical int64) time.Duration {
 // addOtherViolations adds the violations that addHistoryViolation does not describe.
 func (c *checkReport) addOtherViolations() {
 	all := checkExtent{found: slices.Clone(c.extent.found)}
-	if c.Violation != "" {
+	if c.Violation != "" && c.extent.followUp == nil {
 		all.add(foundViolation{class: c.Failure, at: c.FailedAt()})
 	}
 	for _, v := range c.tolerated {
@@ -182,10 +217,6 @@ func (c *checkReport) addOtherViolations() {
 // reportedViolation describes the violation that determines the run's verdict.
 func reportedViolation(r *Result, at time.Duration) runrecord.Violation {
 	v := violationAt(r, at)
-	if r.extent.followUp != nil {
-		v = violationAt(r.extent.followUp, at)
-		v.Headline += " A follow-up run found this violation."
-	}
 	v.IsReported = true
 	return v
 }

@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"quorumlab/internal/simulation/runrecord"
 	"quorumlab/lab/workload"
 	"quorumlab/node"
+	"quorumlab/rsm"
 	"quorumlab/sim"
 )
 
@@ -125,4 +127,36 @@ func TestLeaderAnnotationCoversItsPeriod(t *testing.T) {
 		}
 		assert.False(t, slices.ContainsFunc(r.Operations, isMisplaced), leaders[i])
 	}
+}
+
+// The player keeps showing the original run, in which no client reads from a follower.
+func TestViolationOfFollowUpRunIsNoCross(t *testing.T) {
+	stale := raftExcept(func(env node.Env, own rsm.StateMachine, from node.ID, m node.Message) bool {
+		request, ok := m.(rsm.Request)
+		isStale := ok && request.ReadOnly && env.Now() > time.Second
+		if isStale {
+			env.Send(from, rsm.Reply{Client: request.Client, Sequence: request.Sequence, Status: rsm.OK, Result: own.Read(request.Command)})
+		}
+		return isStale
+	})
+	s, err := Scenario{Name: "cut", Schedule: parsed(t, "partition,start=2s,end=4s,side=follower"), Duration: 5 * time.Second}.completed()
+	require.NoError(t, err)
+	tape := NewTape(s, stale, 0)
+	tape.Record(math.MaxInt64, math.MaxInt)
+	require.NotNil(t, tape.Result().extent.followUp)
+
+	checks := tape.Result().Checks()
+	assert.Empty(t, checks.Violations)
+	assert.NotContains(t, heldAt(checks, 0), linearizable)
+	i := slices.IndexFunc(checks.Properties, func(p runrecord.Property) bool { return p.Name == linearizable })
+	assert.Regexp(t, `^A follow-up run, .* Linearizability: C\d+ received`, checks.Properties[i].Doubt)
+}
+
+func TestTimelineShowsRedirectToRespondingServer(t *testing.T) {
+	s, err := ByName("sandbox-reads")
+	require.NoError(t, err)
+	s, err = s.With("reads=local", "faults=request,at=250ms,from=C1,to=S1;request,at=345ms,from=C1;partition,start=380ms,side=S3;"+
+		"request,at=407ms,from=C1,to=S3;request,at=600ms,from=C1,to=S3")
+	require.NoError(t, err)
+	assert.Regexp(t, `(?s)C1 sends write.* to S3\..*S3 redirects C1 to S1\..*response ok from S1`, Run(s, Raft, 1).Account())
 }

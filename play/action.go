@@ -57,7 +57,7 @@ var actions = []action{
 		return sim.Request{Instant: sim.At(o.at), From: sim.Machine(recording.FirstClient), To: o.side}
 	}},
 	{"crash", "Crash", "server", []actionField{}, func(o operands) sim.Fault { return sim.Crash{Span: o.untilEnd(), Target: o.side} }},
-	{"pause", "Pause", "server", []actionField{}, func(o operands) sim.Fault { return sim.Pause{Span: o.untilEnd(), Target: o.side} }},
+	{"pause", "Pause the server", "server", []actionField{}, func(o operands) sim.Fault { return sim.Pause{Span: o.untilEnd(), Target: o.side} }},
 	{"restart", "Restart", "server", []actionField{}, func(o operands) sim.Fault { return o.recovery(sim.PartPower) }},
 	{"wipe", "Wipe its disk", "server", []actionField{}, func(o operands) sim.Fault {
 		return sim.Wipe{Span: sim.Between(o.at, o.at+wipeDuration), Target: o.side}

@@ -21,10 +21,10 @@
   // here names the position of the cursor in the first run.
   function here() {
     const event = state.events[0], run = state.runs[0];
-    if (state.time !== run.time(event)) return timeName(state.time); // the last event may be long ago
-    if (!event) return "";
     const marks = run.recording.marks, mark = marks[play.countUntil(marks, event, (m) => m.event) - 1];
-    return mark && mark.event === event && mark.name ? mark.name : `event:${event}`;
+    if (mark?.name && mark.event === event && mark.at === state.time) return mark.name;
+    if (state.time !== run.time(event)) return timeName(state.time); // the last event may be long ago
+    return event ? `event:${event}` : "";
   }
   // find returns the event or the time that a position names, as Run.Find in package play does.
   const units = { h: 3600e9, m: 60e9, s: 1e9, ms: 1e6, us: 1e3, "µs": 1e3, ns: 1 };
@@ -37,7 +37,7 @@
       return { time: Math.round([...at.matchAll(/([\d.]+)(h|ms|m|s|us|µs|ns)/g)].reduce((sum, [, value, unit]) => sum + value * units[unit], 0)) };
     }
     const mark = marks.filter((m) => m.kind === kind)[number - 1];
-    if (mark) return { event: mark.event };
+    if (mark) return { event: mark.event, time: mark.at };
     play.complain(`Position “${at}” was not found in this run. Showing the run from the start.`);
     return {};
   }
@@ -77,7 +77,7 @@
     play.pause();
     play.path.mark(runs[0], path || null);
     const { event, time } = path && !at ? { time: play.path.before(path) } : find(runs[0], at);
-    return event === undefined ? play.seek(time === undefined ? -1 : time, runs) : play.goTo(event, 0, runs);
+    return event === undefined ? play.seek(time === undefined ? -1 : time, runs) : play.goTo(event, 0, runs, time);
   };
 
   // While other runs are loading, the page shows runs that do not belong to the current step of the history,
@@ -142,9 +142,10 @@
       return keep(new play.Run(await play.call(name, { link, soon: true, ...values[i] })));
     }));
     if (state.runs !== old || loading) return; // the user has opened another run in the meantime
-    await play.replace(runs, timeName(time || runs[0].recording.position.at));
+    const changed = values.findIndex(Boolean);
+    await play.replace(runs, timeName(time || runs[changed].recording.position.at));
     if (playing) play.playOn();
-    if (name === "act" && values.some((v) => !v)) play.complain("The fault was added to the first run only, because it has no equivalent in the second run.");
+    if (name === "act" && values.some((v) => !v)) play.complain(`The fault has no equivalent in the other run, so it was added only to ${play.nameOf(changed)}.`);
   });
 
   // Users click again when nothing seems to happen, so a change that is still pending is not repeated.
@@ -156,27 +157,26 @@
     return pending.get(key);
   }
 
-  // sharesFaults reports whether the user's faults hit a run. A second run needs the machines of the first.
-  play.sharesFaults = (index) => {
-    const { live, scenario, servers } = state.runs[index].recording, first = state.runs[0].recording;
-    return live && scenario === first.scenario && servers.length === first.servers.length;
+  // sharesFaults reports whether the same fault can be added to every run, which requires the same machines.
+  play.sharesFaults = () => {
+    const first = state.runs[0].recording;
+    return state.runs.every(({ recording: r }) => r.live && r.scenario === first.scenario && r.servers.length === first.servers.length);
   };
 
-  // act adds a fault right after the events up to the cursor. A second run gets the same fault, or its own
-  // version of it, such as the crash of its own leader. With null it gets none.
-  play.act = (action, second = action) => {
+  // actOnEach adds a fault to each run that has an action, right after the events up to the cursor.
+  play.actOnEach = (actions) => {
     const { scenario } = state.runs[0].recording;
-    const valuesOf = (i) => {
-      const own = i ? play.sharesFaults(i) && second : action;
-      return own && state.runs[0].recording.scenario === scenario && { at: Math.floor(state.time) + 1, action: own };
-    };
-    return once(action, () => change("act", valuesOf));
+    const valuesOf = (i) => actions[i] && state.runs[0].recording.scenario === scenario && { at: Math.floor(state.time) + 1, action: actions[i] };
+    return once(actions, () => change("act", valuesOf));
   };
+
+  // act adds a fault to a run, and to the other run if possible.
+  play.act = (action, index = 0) => play.actOnEach(state.runs.map((_, i) => (i === index || play.sharesFaults()) && action));
 
   // remove removes a fault of the user, and its counterpart. The engine may have begun that up to a
   // millisecond earlier or later, between two events of the other run.
   play.remove = (fault) => once(fault, () => change("remove", (i) => {
-    const { faults } = state.runs[i].recording, sharesFaults = state.runs.every((_, run) => play.sharesFaults(run));
+    const { faults } = state.runs[i].recording, sharesFaults = play.sharesFaults();
     const apart = (f) => Math.abs(f.start - fault.start);
     const alike = faults.filter((f) => sharesFaults && f.own && f.kind === fault.kind && apart(f) <= 1e6);
     const found = faults.includes(fault) ? fault : alike.sort((a, b) => apart(a) - apart(b))[0];

@@ -60,8 +60,7 @@ const play = {};
   play.swatch = ({ colour, pattern }) => play.make("i", { class: `swatch ${pattern}-fill`, style: `background-color: ${colour}` });
 
   // say shows a sentence below the pictures, and screen readers read it out.
-  play.say = (text, bad) => {
-    const line = play.find("#said");
+  play.say = (text, bad, line = play.find("#said")) => {
     if (line.textContent !== text) line.textContent = text;
     line.classList.toggle("bad", Boolean(bad));
   };

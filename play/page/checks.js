@@ -2,10 +2,10 @@
 // The result for each property at the cursor, and the faults, of which the user can remove their own.
 // A property is ticked only if the engine reports that a checker accepted the run up to the cursor.
 
-/** @typedef {{name: string, text: string, result: "holds" | "violated" | "unknown", failure?: string, doubt?: string}} CheckResult */
+/** @typedef {{name: string, text: string, result: "holds" | "violated" | "unknown" | "waived", failure?: string, doubt?: string}} CheckResult */
 (() => {
   const state = play.state, clients = new Set(["Linearizability", "Liveness", "Drain"]);
-  const signs = { holds: "✓", violated: "✗", unknown: "?" }, holdsAttribute = { holds: "true", violated: "false", unknown: "unknown" };
+  const signs = { holds: "✓", violated: "✗", unknown: "?", waived: "–" }, holdsAttribute = { holds: "true", violated: "false", unknown: "unknown", waived: "waived" };
 
   const sign = ({ name, text, result }) => play.make("span", { class: "sign", role: "img", title: `${name}: ${text}`, "aria-label": result }, signs[result]);
   const row = (v) => play.make("li", { title: v.text, "data-holds": holdsAttribute[v.result] }, sign(v), " ", play.make("span", {}, v.name, ...(v.failure ? [play.make("small", {}, v.failure)] : [])));
@@ -19,14 +19,15 @@
   }
 
   // listChecks shows what is violated, the properties that the papers name, which come first, and what
-  // clients see. The others are folded.
-  play.listChecks = (all, label) => {
-    const bad = withResult(all, "violated"), main = all.filter((v, i) => v.result !== "violated" && (i < 5 || clients.has(v.name)));
+  // clients see. The others are folded. A brief list, which leaves space for a second run, folds all that hold.
+  play.listChecks = (all, label, isBrief = false) => {
+    const isListed = (v) => v.result === "unknown" || (v.result === "holds" && !isBrief);
+    const bad = [...withResult(all, "violated"), ...withResult(all, "waived")], main = all.filter((v, i) => isListed(v) && (i < 5 || clients.has(v.name)));
     const others = all.filter((v) => !main.includes(v)), held = withResult(others, "holds"), unknown = withResult(others, "unknown");
     const doubts = new Set(withResult(all, "unknown").map((v) => v.doubt));
     return [
       play.make("ul", { "aria-label": label }, ...[...bad, ...main].map(row)),
-      ...folded(held, `${held.length} more ${held.length > 1 ? "hold" : "holds"}`, "More invariants"),
+      ...folded(held, `${held.length}${isBrief ? "" : " more"} ${held.length > 1 ? "hold" : "holds"}`, "More invariants"),
       ...folded(unknown, `${unknown.length} more ${unknown.length > 1 ? "are" : "is"} unknown`, "Invariants with an unknown result"),
       ...(doubts.size ? [play.make("p", { class: "note" }, [...doubts].join(" "))] : []),
     ];
@@ -37,11 +38,12 @@
    * @type {(run: any, event: number, time: number) => CheckResult[]}
    */
   function resultsOf(run, event, time) {
-    const { properties, length } = run.recording, violations = run.violationsAt(event);
+    const { properties, length } = run.recording, violations = run.violationsAt(event, time);
     const unlisted = new Set(violations.map((v) => v.name).filter((name) => !properties.some((p) => p.name === name)));
-    return [...properties, ...[...unlisted].map((name) => ({ name, text: name }))].map(({ name, text, heldUntil, doubt }) => {
+    return [...properties, ...[...unlisted].map((name) => ({ name, text: name }))].map(({ name, text, heldUntil, doubt, waived }) => {
       const violation = violations.findLast((v) => v.name === name);
       if (violation) return { name, text, result: "violated", failure: [violation.headline.replace(`${name}: `, ""), violation.details].filter(Boolean).join("\n") };
+      if (waived) return { name, text, result: "waived", failure: doubt };
       // In a comparison, the cursor can pass the end of the shorter run.
       return Math.min(time, length) < heldUntil ? { name, text, result: "holds" } : { name, text, result: "unknown", doubt };
     });
@@ -58,14 +60,14 @@
    * @param {CheckResult[]} all
    */
   function summarise(all) {
-    const violated = withResult(all, "violated").length, unknown = withResult(all, "unknown").length;
+    const violated = withResult(all, "violated").length, unknown = withResult(all, "unknown").length, waived = withResult(all, "waived").length;
     if (violated) return `${violated} violated`;
     const names = withResult(all, "holds").map((v) => v.name), separate = names.filter((name) => clients.has(name)), count = names.length - separate.length;
     const isAll = count === all.filter((v) => !clients.has(v.name)).length;
     const invariants = count > 1 ? `${isAll ? "all " : ""}${count} hold` : "1 holds", guarantees = separate.join(" and ");
     let held = guarantees && `${guarantees} ${separate.length > 1 ? "hold" : "holds"}`;
     if (count) held = guarantees ? `${invariants}, plus ${guarantees}` : invariants;
-    return [held, unknown && `${unknown} unknown`].filter(Boolean).join("; ") || "none reported";
+    return [held, waived && `${waived} waived`, unknown && `${unknown} unknown`].filter(Boolean).join("; ") || "none reported";
   }
 
   /** @param {CheckResult[][]} results of each run */
@@ -73,9 +75,9 @@
     const many = state.runs.length > 1, verdict = play.find("#verdict");
     const parts = state.runs.flatMap((run, i) => {
       const head = many ? play.make("h3") : verdict, said = summarise(results[i]);
-      play.setText(head, many ? `${run.recording.family}: ${said}` : said);
+      play.setText(head, many ? `${play.nameOf(i)}: ${said}` : said);
       head.classList.toggle("bad", withResult(results[i], "violated").length > 0);
-      const list = play.listChecks(results[i], `Invariants${many ? `, ${run.recording.family}` : ""}`);
+      const list = play.listChecks(results[i], `Invariants${many ? `, ${play.nameOf(i)}` : ""}`, many);
       return many ? [head, ...list] : list;
     });
     if (many) play.setText(verdict, "");
@@ -95,9 +97,7 @@
   function showFaults() {
     const isSame = (a, b) => a.label === b.label && Math.abs(a.start - b.start) <= 1e6;
     const isShared = (f) => state.runs.every((run) => run.recording.faults.some((other) => isSame(f, other)));
-    const families = state.runs.map((run) => run.recording.family);
-    const nameOf = (i) => (new Set(families).size === families.length ? families[i] : `Run ${i + 1}`);
-    const all = state.runs.flatMap((run, i) => run.recording.faults.filter((f) => !i || !isShared(f)).map((f) => ({ run, f, prefix: isShared(f) ? "" : `${nameOf(i)}: ` })));
+    const all = state.runs.flatMap((run, i) => run.recording.faults.filter((f) => !i || !isShared(f)).map((f) => ({ run, f, prefix: isShared(f) ? "" : `${play.nameOf(i)}: ` })));
     all.sort((a, b) => a.f.start - b.f.start);
     play.find("#faults").replaceChildren(...all.map(({ run, f, prefix }) => faultItem(run, f, prefix)));
     const own = all.filter(({ f }) => f.own).length;

@@ -1,7 +1,7 @@
 "use strict";
 // Draws the cluster of a scene: servers in a ring with their timers and votes, walls, and messages.
 
-/** @typedef {{kind: string, server?: number, peer?: number, id?: number, fields?: string}} Selected */
+/** @typedef {{kind: string, run?: number, server?: number, peer?: number, id?: number, fields?: string}} Selected */
 /** @typedef {{message: SceneMessage, at: Point}} PlacedMessage */
 (() => {
   const { along, distance, clamp, lineHeight } = play.geometry;

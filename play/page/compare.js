@@ -42,11 +42,12 @@
   function choices() {
     const [run, other] = state.runs, { scenario, protocol } = run.recording;
     if (other) return [[`Only ${describe(run)}`, () => show([run])], [`Only ${describe(other)}`, () => show([other])]];
-    const runs = play.recent().filter((r) => r !== run).map((r) => [describe(r) + (r.recording.scenario === scenario ? "" : ` (${r.recording.scenario})`), () => show([run, r])]);
+    const runs = play.recent().filter((r) => r !== run)
+      .map((r) => [`Earlier run: ${describe(r)}${r.recording.scenario === scenario ? "" : ` (${r.recording.scenario})`}`, () => show([run, r])]);
     const known = play.catalogue.scenarios.find((s) => s.name === scenario);
     const protocols = play.catalogue.protocols.filter((p) => p.name !== protocol && known.protocols.includes(p.name))
       .map((p) => besideProtocol(run, p, known.hasTerms));
-    return [...runs, ...protocols];
+    return [...protocols, ...runs];
   }
 
   play.addCompare = () => {

@@ -92,8 +92,8 @@
       play.setText(button.querySelector("span"), word);
       button.querySelector("use").setAttribute("href", state.playing ? "#icon-pause" : "#icon-play");
     }
-    const run = state.runs[state.last] || state.runs[0], event = state.events[state.last];
-    const where = `${play.seconds(state.time)}, event ${event.toLocaleString("en")}`;
+    const events = state.events.map((event, i) => `event ${event.toLocaleString("en")}${state.runs.length > 1 ? ` (${play.nameOf(i)})` : ""}`);
+    const where = [play.seconds(state.time), ...events].join(", ");
     play.setText(play.find("#where"), where);
     if (!state.playing) slider.setAttribute("aria-valuetext", where);
   });

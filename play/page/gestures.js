@@ -125,23 +125,21 @@
     return isSelected ? "Click it again to drop it." : "Click to see its fields, and again to drop it.";
   }
 
-  // Cluster shows a run. Gestures work in the first of two runs, and play.act changes both.
+  // Cluster shows a run.
   play.Cluster = class extends ClusterView {
     /** @param {number} index */
     constructor(index) {
       super({
-        select: play.select, invitation: describeClick, live: () => index === 0 && play.state.runs[0].recording.live,
-        split: ([server, ...others]) => play.act({ kind: "split", server, with: others }),
-        pick: play.pickMessage,
+        select: (what) => play.select({ ...what, run: index }),
+        invitation: describeClick,
+        live: () => play.state.runs[index].recording.live,
+        split: ([server, ...others]) => play.act({ kind: "split", server, with: others }, index),
+        pick: (message) => play.pickMessage(message, index),
         paused: () => !play.state.playing,
       });
       this.index = index;
     }
 
-    /** @param {any} state */
-    draw(state) {
-      const elsewhere = this.index > 0 && state.selected.kind === "message";
-      this.show(play.sceneOf(state.runs[this.index], state.events[this.index], state.time), elsewhere ? { kind: "none" } : state.selected);
-    }
+    draw() { this.show(play.sceneAt(this.index), play.selectedIn(this.index)); }
   };
 })();

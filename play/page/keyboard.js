@@ -3,7 +3,10 @@
 (() => {
   const pause = (does) => () => { play.pause(); does(); };
   const kinds = { e: "election", v: "vote", c: "commit", x: "crash", t: "timeout", b: "violation" };
-  const server = (i) => () => { if (i < play.state.runs[0].recording.servers.length) play.select({ kind: "server", server: i }); };
+  const server = (i) => () => {
+    const run = play.state.runs.findIndex((r) => i < r.recording.servers.length);
+    if (run >= 0) play.select({ kind: "server", run, server: i });
+  };
   const move = (e, by) => (play.embedded || play.service.shown() ? play.stepBy(by) : pause(() => play.advance(e.shiftKey ? 10 * by : by))());
 
   // Each line: keys, what the help says, and what they do.

@@ -7,7 +7,7 @@
 
   play.captions = () => {
     const [title, caption] = fields().map((f) => f.value);
-    return { title: title || `${play.titleOf(play.state.runs[0])} (${play.state.runs.map((r) => r.recording.family).join(" and ")})`, text: caption };
+    return { title: title || `${play.titleOf(play.state.runs[0])} (${play.state.runs.map((_, i) => play.nameOf(i)).join(" and ")})`, text: caption };
   };
 
   function remember() {

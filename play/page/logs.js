@@ -244,11 +244,10 @@
   play.Logs = class extends LogsView {
     /** @param {number} index */
     constructor(index) {
-      super(play.select);
+      super((what) => play.select({ ...what, run: index }));
       this.index = index;
     }
 
-    /** @param {any} state */
-    draw(state) { this.show(play.sceneOf(state.runs[this.index], state.events[this.index], state.time), state.selected); }
+    draw() { this.show(play.sceneAt(this.index), play.selectedIn(this.index)); }
   };
 })();

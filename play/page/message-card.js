@@ -32,47 +32,49 @@
     }
   };
 
-  /** Lists the messages of the first run that are under way. @returns {SceneMessage[]} */
-  const underWay = () => play.sceneOf(state.runs[0], state.events[0], state.time).messages.filter((/** @type {SceneMessage} */ m) => !m.gone);
+  /** Lists the messages that are in flight in a run. @type {(run: number) => SceneMessage[]} */
+  const inFlight = (run) => play.sceneAt(run).messages.filter((/** @type {SceneMessage} */ m) => !m.gone);
 
   let wasPlaying = false;
 
-  /** @param {SceneMessage} message */
-  play.pickMessage = ({ id, from, to }) => {
-    if (state.selected.id === id) return play.loseSelected();
+  /** @type {(message: SceneMessage, run: number) => Promise<void>} */
+  play.pickMessage = ({ id, from, to }, run) => {
+    if (play.selectedIn(run).id === id) return play.loseSelected();
     if (state.playing || state.selected.kind !== "message") wasPlaying = state.playing;
     play.pause();
     return play.busy(async () => {
-      const fields = await play.call("fields", { link: state.runs[0].recording.link, at: Math.ceil(state.time), id });
-      play.select({ kind: "message", id, from, to, fields });
+      const shown = state.runs[run], fields = await play.call("fields", { link: shown.recording.link, at: Math.ceil(state.time), id });
+      if (state.runs[run] === shown) play.select({ kind: "message", run, id, from, to, fields });
     });
   };
 
-  /** Selects the next or the previous message. Heartbeats come last. @param {number} direction */
+  /** Selects the next or the previous message of any run. Heartbeats come last. @param {number} direction */
   play.pickNextMessage = (direction) => {
     if (!state.runs[0].recording.live || play.service.shown()) return;
-    const drawn = underWay().filter((m) => m.from !== m.to && m.part < (m.lostAt ?? Infinity));
+    const flying = [...state.runs.keys()].flatMap((run) => inFlight(run).map((m) => ({ ...m, run })));
+    const drawn = flying.filter((m) => m.from !== m.to && m.part < (m.lostAt ?? Infinity));
     const all = [...drawn.filter((m) => !m.routine), ...drawn.filter((m) => m.routine)];
     if (direction < 0) all.reverse();
-    const current = all.findIndex((m) => m.id === state.selected.id);
+    const current = all.findIndex((m) => m.id === play.selectedIn(m.run).id);
     const next = (current + 1) % all.length;
-    if (all.length && next !== current) play.pickMessage(all[next]);
+    if (all.length && next !== current) play.pickMessage(all[next], all[next].run);
   };
 
   play.loseSelected = async () => {
-    const { kind, id, from, to } = state.selected;
+    const { kind, run, id, from, to } = state.selected;
     if (kind !== "message" || !play.offers("drop")) return;
-    const onLink = underWay().filter((m) => m.from === from && m.to === to).sort((a, b) => a.id - b.id);
+    const onLink = inFlight(run).filter((m) => m.from === from && m.to === to).sort((a, b) => a.id - b.id);
     const place = onLink.findIndex((m) => m.id === id);
     play.select({ kind: "none" });
     if (place < 0) return;
-    await play.act({ kind: "drop", server: from, peer: to, nth: place && place + 1 }, null);
+    const drop = { kind: "drop", server: from, peer: to, nth: place && place + 1 };
+    await play.actOnEach([...state.runs.keys()].map((i) => i === run && drop));
     if (wasPlaying) play.playOn();
   };
 
   // The selection ends when the message arrives.
   play.draws(() => {
-    const { kind, id } = state.selected;
-    if (kind === "message" && !underWay().some((m) => m.id === id)) state.selected = { kind: "none" };
+    const { kind, run, id } = state.selected;
+    if (kind === "message" && !inFlight(run).some((m) => m.id === id)) state.selected = { kind: "none" };
   });
 })();

@@ -4,6 +4,7 @@
 // heartbeats in a row they show one.
 
 /** @typedef {{name: string, at: number, event: number, headline: string, details?: string}} RunViolation */
+/** @typedef {{events: number[], last: number, time: number}} Cursor a position in the runs; see play.state */
 (() => {
   const state = play.state;
   /** @type {Record<string, string>} */
@@ -94,29 +95,37 @@
     }
   }
 
+  /**
+   * Returns the position of the next or the previous step, in whichever run it occurs.
+   * @type {(runs: any[], from: Cursor, direction: number) => Promise<Cursor>}
+   */
+  async function findStep(runs, from, direction) {
+    const current = runs[from.last], event = from.events[from.last];
+    const waits = Boolean(current.event(event)) && play.isQuiet(current) && stepAt(current, event).periodic;
+    /** @type {Cursor | undefined} the step to show if nothing else happens soon */
+    let repetition;
+    let cursor = from;
+    for (let passed = 0; passed < (repetition ? 400 : 2000) * runs.length; passed++) {
+      const next = await play.neighbour(runs, cursor, direction);
+      if (!next) break;
+      cursor = next;
+      const run = runs[cursor.last], number = cursor.events[cursor.last];
+      await Promise.all([-20, 0, 1].map((near) => run.load(number + near)));
+      const step = number > run.first && !follows(run, number + 1) && stepAt(run, number);
+      if (!step || step.routine) continue;
+      if (!waits || !step.periodic) return cursor;
+      repetition ??= cursor;
+    }
+    return repetition ?? cursor;
+  }
+
   /** Moves to the next or the previous step. @param {number} direction */
   play.stepBy = async (direction) => {
     if (play.lessonSteps?.moveBy(direction)) return undefined;
     if (play.service.shown()) return play.service.stepBy(direction);
     play.pause();
-    const [run, other] = state.runs;
-    if (other) return play.advance(direction);
-    let number = play.gliding() ?? state.events[0], repetition = 0; // the step to show if nothing else happens soon
-    const waits = Boolean(run.event(number)) && play.isQuiet(run) && stepAt(run, number).periodic;
-    await play.busy(async () => {
-      for (let passed = 0; passed < (repetition ? 400 : 2000); passed++) {
-        if (direction > 0 && number + 20 > run.last) await run.rest;
-        if (direction > 0 ? number >= run.last : number <= run.first) break;
-        number += direction;
-        await Promise.all([-20, 0, 1].map((near) => run.load(number + near)));
-        if (number === run.first) break;
-        const step = !follows(run, number + 1) && stepAt(run, number);
-        if (!step || step.routine) continue;
-        repetition = waits && step.periodic ? repetition || number : 0;
-        if (!repetition) break;
-      }
-    });
-    return play.glide(repetition || number);
+    const { runs } = state, cursor = await play.busy(() => findStep(runs, play.gliding() ?? play.cursor(), direction));
+    return cursor && state.runs === runs ? play.glide(cursor) : undefined;
   };
 
   /** Returns what to say while a quiet run plays: the last news for a moment, and then the situation. @type {(run: any, event: number, time: number) => string} */
@@ -165,7 +174,7 @@
    */
   play.captionOf = (run, event, time, playing) => {
     /** @type {RunViolation | undefined} */
-    const violation = run.violationsAt(event).at(-1);
+    const violation = run.violationsAt(event, time).at(-1);
     const isAtEnd = event === run.recording.events;
     if (violation && (violation.event === event || isAtEnd)) return { text: play.describeViolation(run, violation, event), bad: true };
     const marks = play.marks(run, "");
@@ -182,31 +191,4 @@
     const resumption = time === run.time(event) && run.event(event).k !== "fault" && describeResumption(run, event);
     return { text: resumption ? `${resumption} ${text}` : text };
   };
-
-  /** Returns the index of the run that the caption describes. */
-  const described = () => (state.runs[state.last] ? state.last : 0);
-
-  /** @param {boolean} playing */
-  function captionAtCursor(playing) {
-    const i = described(), run = state.runs[i], { text, bad } = play.captionOf(run, state.events[i], state.time, playing);
-    return { text: state.runs.length > 1 ? `${run.recording.family}: ${text}` : text, bad };
-  }
-
-  /** Returns the caption for a still image. The status line may show a message such as "Copied the link" instead. */
-  play.describeCursor = () => captionAtCursor(false);
-
-  let told = "", changedAt = -Infinity, toldOf = "";
-  play.draws(() => {
-    if (play.service.shown()) { told = ""; return; } // it has its own sentences
-    const i = described(), run = state.runs[i], event = state.events[i], live = state.playing && play.isQuiet(run);
-    const key = `${play.introduced.shows} ${state.runs.length} ${i} ${event} ${run.recording.link} ${run.recording.violations.length} ${state.playing} ${state.playing ? live && Math.round(state.time / 2e6) : state.time}`;
-    if (key === told || play.gliding() !== undefined || (state.playing && toldOf === run.recording.link && performance.now() - changedAt < 1200)) return;
-    const line = play.find("#said"), old = line.textContent;
-    told = key;
-    toldOf = run.recording.link;
-    const { text, bad } = captionAtCursor(state.playing);
-    play.say(text, bad);
-    if (line.textContent !== old) changedAt = state.playing ? performance.now() : -Infinity;
-    if (!state.playing) line.title = run.describe(event);
-  });
 })();

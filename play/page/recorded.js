@@ -41,7 +41,8 @@
       play.state.name = names[i];
       const number = (n) => n.toLocaleString("en"), parts = runs.filter((r) => r.first > 0 || r.last < r.recording.events);
       play.setText(shown, parts.map((r) => `${runs.length > 1 ? `${r.recording.family}: ` : ""}events ${number(r.first + 1)} to ${number(r.last)} of ${number(r.recording.events)}`).join("; "));
-      const path = await play.path.find(runs[0], name), usual = runs.length > 1 ? `${time / 1e6}ms` : event ? `event:${event}` : "";
+      const path = await play.path.find(runs[0], name), isAtViolation = runs[0].recording.violations.some((v) => v.at === time);
+      const usual = runs.length > 1 || isAtViolation ? `${time / 1e6}ms` : event ? `event:${event}` : "";
       await play.show(runs, at || (path ? "" : usual), path);
       if (path) scrollTo(0, 0); // its link is in the report
       menu.value = names[i];

@@ -36,8 +36,6 @@
     follow(run, e, number, sentAt) {
       if (e.k !== "sent" && e.k !== "delivered" && e.k !== "dropped") return;
       this.kinds.set(e.no ? `no ${e.n}` : e.n, { name: e.n, refusal: e.no });
-      const cause = this.events[number - this.first - 1];
-      if (e.k === "sent" && cause && cause.k === "delivered" && cause.h && cause.p === e.p) e.h = true; // it answers a heartbeat
       if (!run.flights.has(e.id)) run.flights.set(e.id, []);
       const same = run.flights.get(e.id);
       if (e.k === "sent") {
@@ -233,8 +231,9 @@
       return (verbs[e.k] || (() => `${this.name(e.m)}: ${e.k} ${e.x || ""}`))(e, this.name);
     }
 
-    // violationsAt lists the violations up to an event, in chronological order.
-    violationsAt(event) { return this.recording.violations.filter((v) => v.event <= event); }
+    // violationsAt lists the violations up to an event and a time, in chronological order. Both are needed, because
+    // multiple events can have the same time, and a deadline can pass between two events.
+    violationsAt(event, time) { return this.recording.violations.filter((v) => v.event <= event && v.at <= time); }
   }
 
   play.Run = Run;

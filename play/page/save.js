@@ -16,16 +16,16 @@
     if (isStepping()) return play.step.picture();
     if (play.service.shown()) return play.service.picture();
     const pen = new play.SvgPen(), runs = state.runs.length, width = 1600, column = width / runs, caption = play.captions();
-    const { text, bad } = caption.text ? { text: caption.text } : play.describeCursor();
+    const captions = caption.text ? [{ text: caption.text }] : state.runs.map((run, i) => play.captionOf(run, state.events[i], state.time, false));
     const heading = play.textBlock(caption.title, width - 48, { fill: play.colour("ink"), size: 30, bold: true });
-    const footer = play.textBlock(text, width - 48, { fill: play.colour(bad ? "bad" : "muted"), size: 20 });
+    const footers = captions.map(({ text, bad }) => play.textBlock(text, width / captions.length - 48, { fill: play.colour(bad ? "bad" : "muted"), size: 20 }));
     const tall = 500, low = runs > 1 ? 260 : 320, top = heading.height + 31;
-    const bottom = top + (runs > 1 ? 2 * tall * 0.8 : tall) + low + 10, height = bottom + footer.height + 24;
+    const bottom = top + (runs > 1 ? 2 * tall * 0.8 : tall) + low + 10, height = bottom + Math.max(...footers.map((footer) => footer.height)) + 24;
     pen.box(0, 0, width, height, { fill: play.colour("paper") });
     heading.draw(pen, 24, 16);
     state.runs.forEach((run, i) => {
       const event = state.events[i], x = i * column + 16;
-      if (runs > 1) pen.text(x + 8, top + 16, run.recording.family, { fill: play.colour("ink"), size: 22, bold: true });
+      if (runs > 1) pen.text(x + 8, top + 16, play.nameOf(i), { fill: play.colour("ink"), size: 22, bold: true });
       if (runs === 1) {
         pen.move(x, top, () => play.drawCluster(pen, 700, tall, run, event, state.time));
         pen.move(x + 720, top, () => play.drawLogsOf(pen, width - 768, tall, run, event));
@@ -35,7 +35,7 @@
       }
       pen.move(x, bottom - low, () => play.drawSpaceTime(pen, column - 32, low, run, event, state.time, state.span));
     });
-    footer.draw(pen, 24, bottom + 14);
+    footers.forEach((footer, i) => footer.draw(pen, i * column + 24, bottom + 14));
     return { text: pen.finish(width, height), width, height };
   };
 

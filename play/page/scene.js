@@ -148,7 +148,7 @@
       hasLogs: Boolean(part?.hasLogs) && play.shows("logs"), hasTimers: Boolean(part?.hasTimers) && play.shows("timers"),
       types: typesAt(run, event), words: play.wordsOf(legend), recording: run.recording,
     };
-    recent = [{ key, scene }, ...recent.slice(0, 1)];
+    recent = [{ key, scene }, ...recent.slice(0, 3)];
     return scene;
   };
 

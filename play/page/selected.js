@@ -43,10 +43,9 @@
 
   let shown = "";
   play.draws(() => {
-    const run = state.runs[0], count = run.recording.servers.length;
-    if (state.selected.server >= count || state.selected.peer >= count) state.selected = { kind: "none" };
-    const s = state.selected;
-    const current = s.kind === "server" ? state.runs.map((r, i) => r.state(s.server, state.events[i])) : [];
+    const index = state.selected.run ?? 0, run = state.runs[index], count = run.recording.servers.length;
+    const s = state.selected = play.selectedIn(index);
+    const current = s.kind === "server" ? state.runs.map((r, i) => play.selectedIn(i) === s && r.state(s.server, state.events[i])) : [];
     const requests = s.kind === "client" ? state.runs.map(operations) : [];
     const now = JSON.stringify([s, count, run.recording.live, current.map((c) => c && [c.t, c.q, c.v]), requests]);
     if (now === shown) return;
@@ -58,13 +57,14 @@
     play.setText(play.find("#selected-role"), pair ? "" : roles[0] || "");
     const rows = [];
     current.forEach((c, i) => {
-      if (pair) rows.push(play.make("h3", {}, `${state.runs[i].recording.family}: ${roles[i]}`));
-      if (!c || !c.v.up) return;
+      if (!c) return;
+      if (pair) rows.push(play.make("h3", {}, `${play.nameOf(i)}: ${roles[i]}`));
+      if (!c.v.up) return;
       const list = facts(c, state.runs[i].recording.legend);
       if (c.q) list.push(["state machine", c.q]);
       rows.push(table(list));
     });
-    for (const list of requests) rows.push(table(list));
+    requests.forEach((list, i) => rows.push(pair ? play.make("h3", {}, play.nameOf(i)) : "", table(list)));
     play.find("#facts").replaceChildren(...rows);
   });
 })();

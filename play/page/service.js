@@ -76,7 +76,7 @@
 
   /** @param {ServiceScene} scene */
   function captionOf(scene) {
-    const [run] = state.runs, violation = run.violationsAt(state.events[0]).at(-1);
+    const [run] = state.runs, violation = run.violationsAt(state.events[0], state.time).at(-1);
     return violation ? { text: play.describeViolation(run, violation, state.events[0]), bad: true } : { text: scene.step.text, bad: false };
   }
 

@@ -11,29 +11,38 @@
     const run = state.runs[0].recording;
     if (run.scenario !== shownScenario) forgetChoices();
     shownScenario = run.scenario;
-    play.find("#scenario").value = run.scenario;
+    if (!state.runs[state.selected.run ?? 0]) play.select({ kind: "none" });
+    showChoice(run);
     if (!play.find("#player").hidden) play.markSubject(run.scenario);
-    play.find("#protocol").value = run.protocol;
-    play.find("#seed").value = run.seed;
     const scenario = play.scenarioOf(run.scenario);
     if (scenario) for (const option of play.find("#protocol").options) option.hidden = option.disabled = !scenario.protocols.includes(option.value);
     document.title = `${play.titleOf(state.runs[0])} – Quorumlab`;
-    play.showTools(state.runs.length > 1 || !run.live || run.violations.length > 0 || Boolean(play.path.of(state.runs[0])) || !play.isQuiet(state.runs[0]));
+    play.showTools(state.runs.length > 1 || !run.live || run.violations.length > 0 || run.verdict === "violation" || Boolean(play.path.of(state.runs[0])) || !play.isQuiet(state.runs[0]));
     play.setText(play.find("#about"), aboutOf(run));
     const settings = changesOf(run).filter((setting) => !isFaults(setting));
     play.setText(play.find("#settings"), settings.length ? `Settings: ${settings.join(", ")}` : "");
     document.body.classList.toggle("pair", state.runs.length > 1);
     if (pictures.length !== state.runs.length) {
       pictures.length = 0;
-      state.runs.forEach((_, i) => pictures.push({ title: play.make("h2"), views: [new play.Cluster(i), new play.Logs(i), new play.SpaceTime(i)] }));
-      play.find("#runs").replaceChildren(...pictures.map((p) => play.make("section", { class: "run" }, p.title, p.views[0].root, p.views[1].root)));
+      state.runs.forEach((_, i) => pictures.push({ title: play.make("h2"), views: [new play.Cluster(i), new play.Logs(i), new play.SpaceTime(i), new play.Caption(i)] }));
+      const captionOf = (p) => (pictures.length > 1 ? p.views[3].root : "");
+      play.find("#runs").replaceChildren(...pictures.map((p) => play.make("section", { class: "run" }, p.title, p.views[0].root, p.views[1].root, captionOf(p))));
       play.find("#times").replaceChildren(...pictures.map((p) => p.views[2].root));
     }
     state.runs.forEach((r, i) => {
-      play.setText(pictures[i].title, `${r.recording.family}: ${play.titleOf(r)}`);
-      pictures[i].title.dataset.family = r.recording.family;
+      const { title, views } = pictures[i], name = play.nameOf(i);
+      title.replaceChildren(play.make("b", {}, name), play.make("span", {}, `: ${play.titleOf(r)}`));
+      title.dataset.family = r.recording.family;
+      title.parentElement.ariaLabel = views[2].root.dataset.name = name;
     });
   };
+
+  /** Sets the header's menus and seed to those of a recording. */
+  function showChoice({ scenario, protocol, seed }) {
+    play.find("#scenario").value = scenario;
+    play.find("#protocol").value = protocol;
+    play.find("#seed").value = seed;
+  }
 
   /** Resets the view and the selection, which refer to the machines of the previous scenario. */
   function forgetChoices() {
@@ -68,9 +77,7 @@
   function preview(link) {
     const [name, protocol, seed] = link.split(/[/?~]/), scenario = play.scenarioOf(name);
     if (!scenario) return;
-    play.find("#scenario").value = name;
-    play.find("#protocol").value = protocol;
-    play.find("#seed").value = seed || "";
+    showChoice({ scenario: name, protocol, seed: seed || "" });
     play.markSubject(name);
     if (scenario.subject !== "consensus" || !scenario.servers || play.embedded) return;
     const canvas = play.make("canvas", { "aria-hidden": "true", class: "preview" }), cluster = play.make("div", { class: "cluster picture" }, canvas);
@@ -101,6 +108,15 @@
   let choices = 0; // if multiple runs are loading, only the latest is shown
   const choose = () => play.busy(async () => {
     const mine = ++choices;
+    try {
+      await openChoice(mine);
+    } catch (error) {
+      if (mine === choices && state.runs.length) showChoice(state.runs[0].recording); // the previous run is still shown
+      throw error;
+    }
+  });
+
+  async function openChoice(mine) {
     const protocols = play.scenarioOf(play.find("#scenario").value).protocols;
     const protocol = protocols.includes(play.find("#protocol").value) ? play.find("#protocol").value : protocols[0];
     const seed = play.find("#seed").value.trim() || "1";
@@ -113,7 +129,7 @@
     play.reportOmitted(run.recording.family, omitted);
     if (quiet) return play.replace([run], "").then(play.start);
     return play.replace([run], begins() ? election : "");
-  });
+  }
 
   play.stepped = (undo, redo) => {
     play.find("#undo").disabled = !undo;

@@ -6,8 +6,8 @@
     runs: [],
     time: 0, // of the cursor, in nanoseconds
     events: [], // the last event up to the cursor, of each run
-    last: 0, // the run whose event is described
-    selected: { kind: "none" },
+    last: 0, // the run whose event the cursor has reached most recently
+    selected: { kind: "none" }, // its run is the index of the run in which the user selected it
     playing: false,
     speed: 0, // simulated time is slower by this factor; 0 adapts it, see pace
     span: 60e6, // simulated time in the space-time diagram
@@ -55,11 +55,21 @@
     if (mine !== move) return;
     const other = state.runs !== runs;
     Object.assign(state, found, { runs });
-    playedFrom = state.events;
+    playedFrom = play.cursor();
     if (other) play.built();
     play.redraw();
     play.moved();
   });
+
+  // cursor returns a copy of the cursor's position.
+  play.cursor = () => ({ events: [...state.events], last: state.last, time: state.time });
+
+  // nameOf returns a name that distinguishes a run from the other run on the page.
+  play.nameOf = (index) => {
+    const { family, seed } = state.runs[index].recording, other = state.runs[1 - index]?.recording;
+    if (other?.family !== family) return family;
+    return other.seed === seed ? `${family}, run ${index + 1}` : `${family}, seed ${seed}`;
+  };
 
   // range returns when the runs begin and end.
   play.range = (runs = state.runs) => [Math.min(...runs.map((r) => r.start)), Math.max(...runs.map((r) => r.end))];
@@ -70,49 +80,57 @@
     return { time, events: await Promise.all(runs.map((run) => run.find(time))), last: Math.min(state.last, runs.length - 1) };
   });
 
-  // goTo moves the cursor behind an event of a run.
-  play.goTo = (event, of = 0, runs = state.runs) => place(runs, async () => {
+  // goTo moves the cursor behind an event of a run. A violation can also specify a time between that event and the next.
+  play.goTo = (event, of = 0, runs = state.runs, at = 0) => place(runs, async () => {
     if (event > runs[of].last) await runs[of].rest;
     const number = Math.min(Math.max(event, runs[of].first), runs[of].last);
     await runs[of].load(number);
-    const time = runs[of].time(number);
+    const time = Math.max(runs[of].time(number), at);
     return { time, last: of, events: await Promise.all(runs.map((run, i) => (i === of ? number : run.find(time)))) };
   });
 
-  // glide moves the cursor behind an event of the only run, and shows the messages flying there.
+  // glide moves the cursor to another position, and shows the messages flying there.
   const still = matchMedia("(prefers-reduced-motion: reduce)");
   let goal;
-  play.gliding = () => (goal && goal.move === move ? goal.event : undefined);
-  play.glide = (event) => play.busy(async () => {
-    const [run] = state.runs, from = state.time, way = run.time(event) - from, began = performance.now(), mine = ++move;
-    const takes = still.matches || !play.isQuiet(run) ? 0 : Math.min(Math.abs(way) / run.latency(event) * 450, 900);
-    goal = { event, move };
+  play.gliding = () => (goal && goal.move === move ? goal.cursor : undefined);
+  play.glide = (cursor) => play.busy(async () => {
+    const { runs, time: from } = state, way = cursor.time - from, began = performance.now(), mine = ++move;
+    const latency = runs[cursor.last].latency(cursor.events[cursor.last]);
+    const takes = still.matches || !runs.every(play.isQuiet) ? 0 : Math.min(Math.abs(way) / latency * 450, 900);
+    goal = { cursor, move };
     for (let passed = 0; passed < takes; passed = performance.now() - began) {
-      const time = from + way * passed / takes, found = await run.find(time);
+      const time = from + way * passed / takes, found = await Promise.all(runs.map((run) => run.find(time)));
       if (mine !== move) return;
-      Object.assign(state, { time, events: [way > 0 ? Math.min(found, event) : Math.max(found, event)] });
+      Object.assign(state, { time, events: found.map((event, i) => (way > 0 ? Math.min : Math.max)(event, cursor.events[i])) });
       play.redraw();
       await new Promise(requestAnimationFrame);
     }
-    if (mine === move) await play.goTo(event);
+    if (mine === move) await place(runs, async () => cursor);
   });
 
-  // advance moves by a number of events, in the order of time if there are two runs.
+  // neighbour returns the position one event after or before a cursor, or undefined if there is none. The events
+  // of two runs form one sequence in chronological order, and the first run wins a tie.
+  play.neighbour = async (runs, cursor, direction) => {
+    const events = [...cursor.events], ahead = direction > 0 ? 1 : 0;
+    const earliest = (all) => all.reduce((a, b) => (runs[b].time(events[b] + 1) < runs[a].time(events[a] + 1) ? b : a));
+    const latest = (all) => all.reduce((a, b) => (runs[b].time(events[b]) >= runs[a].time(events[a]) ? b : a));
+    if (ahead) await Promise.all(runs.map((run, i) => events[i] + 20 > run.last && run.rest));
+    const movable = [...runs.keys()].filter((i) => (ahead ? events[i] < runs[i].last : events[i] > runs[i].first));
+    if (!movable.length) return undefined;
+    await Promise.all(movable.map((i) => runs[i].load(events[i] + ahead)));
+    const moved = ahead ? earliest(movable) : latest(movable);
+    events[moved] += direction;
+    await runs[moved].load(events[moved]);
+    const last = ahead ? moved : latest([...runs.keys()]);
+    return { events, last, time: runs[last].time(events[last]) };
+  };
+
+  // advance moves by a number of events.
   play.advance = (by) => place(state.runs, async () => {
-    const runs = state.runs, events = [...state.events];
-    let last = state.last, time = state.time;
-    for (let n = 0; n < Math.abs(by); n++) {
-      if (by > 0) await Promise.all(runs.map((run, i) => events[i] === run.last && run.rest));
-      const next = by > 0 ? 1 : 0, possible = runs.map((_, i) => i).filter((i) => (by > 0 ? events[i] < runs[i].last : events[i] > runs[i].first));
-      if (!possible.length) break;
-      await Promise.all(possible.map((i) => runs[i].load(events[i] + next)));
-      const at = (i) => runs[i].time(events[i] + next);
-      last = possible.reduce((a, b) => ((by > 0 ? at(b) < at(a) : at(b) > at(a)) ? b : a));
-      events[last] += by > 0 ? 1 : -1;
-      await runs[last].load(events[last]);
-      time = by > 0 ? runs[last].time(events[last]) : Math.max(...runs.map((run, i) => run.time(events[i])));
-    }
-    return { events, last, time };
+    const { runs } = state;
+    let cursor = play.cursor();
+    for (let n = 0; n < Math.abs(by); n++) cursor = await play.neighbour(runs, cursor, Math.sign(by)) ?? cursor;
+    return cursor;
   });
 
   // marks lists the interesting events of a kind. "" means all kinds, but commits and notes only if
@@ -131,12 +149,11 @@
   play.jump = async (direction, kind = "") => {
     let best = null;
     state.runs.forEach((run, i) => {
-      const marks = play.marks(run, kind), count = play.countUntil(marks, state.events[i], (m) => m.event);
-      let found = direction > 0 ? marks[count] : marks[count - 1];
-      if (direction < 0 && found && found.event === state.events[i]) found = marks[play.countUntil(marks, state.events[i] - 1, (m) => m.event) - 1];
+      const marks = play.marks(run, kind), offset = (m) => m.event - state.events[i] || (m.at > run.time(m.event) ? m.at - state.time : 0);
+      const found = direction > 0 ? marks.find((m) => offset(m) > 0) : marks.findLast((m) => offset(m) < 0);
       if (found && (!best || (direction > 0 ? found.at < best.at : found.at > best.at))) best = { ...found, run: i };
     });
-    if (best) return play.goTo(best.event, best.run);
+    if (best) return play.goTo(best.event, best.run, state.runs, best.at);
     const growing = direction > 0 && state.runs.find((run) => run.rest);
     if (growing) return play.busy(() => growing.rest).then(() => play.jump(direction, kind));
     play.say(`There is no ${direction > 0 ? "later" : "earlier"} ${kind || "event of interest"} in this run.`);
@@ -147,14 +164,27 @@
     play.redraw();
   };
 
+  // selectedIn returns the selection as it applies to a run. A message belongs to one run, whereas a server or a
+  // link is selected in every run that has it.
+  play.selectedIn = (index) => {
+    const { kind, run = 0, server, peer } = state.selected, count = state.runs[index].recording.servers.length;
+    const isAbsent = kind === "message" ? run !== index : server >= count || peer >= count;
+    return isAbsent ? { kind: "none" } : state.selected;
+  };
+
+  // sceneAt returns the scene of a run at the cursor.
+  play.sceneAt = (index) => play.sceneOf(state.runs[index], state.events[index], state.time);
+
   // isQuiet reports whether a run has so few messages that one can follow each.
   play.isQuiet = ({ recording: r }) => r.events / Math.max(r.recorded || r.length, 1) < 700 / 1e9;
 
   // quietPace lets a message take about a second. Heartbeats are faster, and so is the time without messages.
   let eased = Infinity;
   function quietPace(passed) {
-    const [run] = state.runs, flying = play.sceneOf(run, state.events[0], state.time).messages;
-    const wanted = (flying.some((m) => !m.routine && !m.gone) ? 1.25e9 : flying.length ? 0.55e9 : 0.22e9) / run.latency(state.events[0]);
+    const wanted = Math.max(...state.runs.map((run, i) => {
+      const flying = play.sceneAt(i).messages;
+      return (flying.some((m) => !m.routine && !m.gone) ? 1.25e9 : flying.length ? 0.55e9 : 0.22e9) / run.latency(state.events[i]);
+    }));
     eased = wanted >= eased || eased === Infinity ? wanted : eased + (wanted - eased) * Math.min(passed / 150, 1);
     return eased;
   }
@@ -171,26 +201,30 @@
 
   // Playback pauses at each violation. The clients' history is checked only when a run is complete, so the
   // cursor may already have passed the violation by then.
-  let playedFrom = []; // the event of each run at which playback began, or to which the user last moved
+  let playedFrom; // the position at which playback began, or to which the user last moved
 
   /**
    * Pauses at the first violation that playback has reached, and reports whether there is one.
    * @param {number[]} events the event that each run has reached
+   * @param {number} time
    */
-  function pauseAtViolation(events) {
-    const reached = state.runs.flatMap((run, i) => run.violationsAt(events[i]).filter((v) => v.event > playedFrom[i]).map((v) => ({ ...v, run: i })));
+  function pauseAtViolation(events, time) {
+    const reached = state.runs.flatMap((run, i) => {
+      const known = run.violationsAt(playedFrom.events[i], playedFrom.time).length;
+      return run.violationsAt(events[i], time).slice(known).map((v) => ({ ...v, run: i }));
+    });
     if (!reached.length) return false;
     const first = reached.reduce((a, b) => (b.at < a.at ? b : a));
     play.pause();
-    play.goTo(first.event, first.run).then(() => {
-      if (!play.embedded) requestAnimationFrame(() => play.find("#said").scrollIntoView({ block: "nearest" })); // on a phone
+    play.goTo(first.event, first.run, state.runs, first.at).then(() => {
+      if (!play.embedded) requestAnimationFrame(() => play.captionLine(first.run).scrollIntoView({ block: "nearest" })); // on a phone
     });
     return true;
   }
 
   // finishPlaying pauses after a service's last step, or at a violation that follows it.
   play.finishPlaying = () => {
-    if (!pauseAtViolation(state.runs.map((run) => run.last))) play.pause();
+    if (!pauseAtViolation(state.runs.map((run) => run.last), Infinity)) play.pause();
   };
 
   // Playing. The cursor waits for details that are not there yet.
@@ -198,7 +232,7 @@
   function tick(now) {
     if (!state.playing) return;
     frame = requestAnimationFrame(tick);
-    if (pauseAtViolation(state.events) || play.service.tick()) return;
+    if (pauseAtViolation(state.events, state.time) || play.service.tick()) return;
     const passed = Math.max(now - before, 0);
     if (still.matches && passed < 500) return; // two pictures a second instead of a film
     before = now;
@@ -213,7 +247,7 @@
       if (events[i] === run.last && run.rest) return;
       if (events[i] + run.chunk / 4 < run.last) run.load(events[i] + run.chunk / 4);
     }
-    if (pauseAtViolation(events)) return;
+    if (pauseAtViolation(events, time)) return;
     state.time = time;
     state.events = events;
     if (time >= end) play.pause(); else play.redraw();
@@ -224,7 +258,7 @@
     state.playing = true;
     const [start, end] = play.range();
     if (state.time >= end) { state.time = start; state.events = state.runs.map((r) => r.first); }
-    playedFrom = state.events;
+    playedFrom = play.cursor();
     before = performance.now();
     cancelAnimationFrame(frame);
     frame = requestAnimationFrame(tick);
@@ -232,7 +266,7 @@
   };
   // playOn shows the effect of an action, unless the cursor is already at a violation or at the end.
   play.playOn = () => {
-    const isAtViolation = state.runs.some((run, i) => run.violationsAt(state.events[i]).at(-1)?.event === state.events[i]);
+    const isAtViolation = state.runs.some((run, i) => run.violationsAt(state.events[i], state.time).at(-1)?.event === state.events[i]);
     if (!isAtViolation && state.time < play.range()[1]) play.start();
   };
   play.pause = () => {

@@ -209,3 +209,18 @@ func TestUnfinishedRunTicksOnlyInvariants(t *testing.T) {
 	assert.NotContains(t, ticks, "Liveness")
 	assert.Empty(t, run.ticksAt(tape.Now()+1))
 }
+
+func TestWaivedPropertiesHaveNoTick(t *testing.T) {
+	for scenario, want := range map[string]string{
+		"queue-unknown-receive/raft": "Lost Message",
+		"queue-as-mutex/raft":        "Lease Exclusion",
+		"log-commit-first/raft":      "Lost Message",
+	} {
+		run := recordLink(t, scenario+"/1?v=7")
+		assert.NotContains(t, run.ticksAt(0), want, scenario)
+		assert.Contains(t, run.ticksAt(run.Length), "Routing", scenario)
+		assert.True(t, slices.ContainsFunc(run.Properties, func(p runrecord.Property) bool { return p.Name == want && p.Waived }), scenario)
+		assert.Positive(t, run.Queue.NeverDelivered+run.Queue.WorksAtOnce, scenario)
+	}
+	assert.Contains(t, recordLink(t, "queue-steady/raft/1?v=7&set=duration=1s").ticksAt(0), "Lost Message")
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"quorumlab/internal/simulation/describe"
@@ -44,7 +45,7 @@ type Event struct {
 	Text    string        `json:"x,omitempty"`
 	Plain   string        `json:"s,omitempty"`  // plain-English description; see node.Explainer
 	Label   string        `json:"l,omitempty"`  // short label drawn next to the message
-	Beat    bool          `json:"h,omitempty"`  // whether the message is a heartbeat
+	Beat    bool          `json:"h,omitempty"`  // whether the message is a heartbeat, or only acknowledges one
 	Refusal bool          `json:"no,omitempty"` // whether the message is a rejection; see node.Refuser
 
 	Reason string `json:"r,omitempty"` // why the message was dropped
@@ -228,11 +229,11 @@ func (r *Run) event(i int) Event {
 		}
 		shown.Refusal = describe.IsRefusal(e.Message)
 		shown.Label = describe.Label(e.Message, r.commandText)
-		if m, ok := e.Message.(node.ContentReporter); ok {
-			shown.Beat = m.Content().Heartbeat
-		}
+		shown.Beat = describe.Content(e.Message).Heartbeat || r.acknowledgesHeartbeat(i)
 		if request := r.CloseUp.RequestText(e.Message); request != "" {
 			shown.Text, shown.Plain = shown.Name+"("+request+")", "the request "+request
+		} else if text := r.textWithCommands(e.Message); text != "" {
+			shown.Text = text
 		}
 		if e.Kind == sim.Dropped {
 			shown.Reason = e.Reason.String()
@@ -261,6 +262,44 @@ func (r *Run) event(i int) Event {
 		}
 	}
 	return shown
+}
+
+// acknowledgesHeartbeat reports whether the event at index i sends a server's only response to a
+// heartbeat. A rejection, or one of multiple responses, means that the server needs something from
+// its leader, which the player must not skip.
+func (r *Run) acknowledgesHeartbeat(i int) bool {
+	events := r.CloseUp.Events
+	e := &events[i]
+	if e.Kind != sim.Sent || i == 0 || describe.IsRefusal(e.Message) {
+		return false
+	}
+	cause := &events[i-1]
+	isResponse := cause.Kind == sim.Delivered && cause.Machine == e.Machine && cause.Peer == e.Peer
+	if !isResponse || !describe.Content(cause.Message).Heartbeat {
+		return false
+	}
+	next := i + 1
+	if next < len(events) && events[next].Kind == sim.Dropped && events[next].MessageID == e.MessageID {
+		next++
+	}
+	return next == len(events) || events[next].Kind != sim.Sent
+}
+
+// textWithCommands formats a message that carries state machine commands, which its String method
+// cannot decode. It returns "" for any other message.
+func (r *Run) textWithCommands(m node.Message) string {
+	if r.CloseUp.Describer == nil {
+		return ""
+	}
+	hasCommand := false
+	fields := describe.Fields(m, func(command []byte) string {
+		hasCommand = true
+		return r.commandText(command)
+	})
+	if !hasCommand {
+		return ""
+	}
+	return describe.Name(m) + "(" + strings.ReplaceAll(strings.TrimSpace(fields), "\n", ", ") + ")"
 }
 
 // commandText returns a human-readable description of a state machine command.

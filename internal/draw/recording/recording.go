@@ -35,6 +35,9 @@ type Recording struct {
 	Violations []Violation          `json:"violations"` // in chronological order
 	Broken     *Violation           `json:"broken"`     // the element of Violations that the verdict reports, or nil
 	Stopped    bool                 `json:"stopped"`    // whether a violation ended the run
+	// Queue contains the message counts for the whole run. It is nil for other services, and while
+	// the recording is incomplete.
+	Queue *lab.QueueCounts `json:"queue,omitempty"`
 
 	Length  time.Duration `json:"length"`
 	Events  uint64        `json:"events"`
@@ -161,6 +164,9 @@ func describeRun(run *Run, own int) *Run {
 		Servers:  []string{}, Clients: []string{}, Times: []time.Duration{},
 	}
 	run.addChecks()
+	if r.Messages != nil {
+		run.Queue = r.Summary().Queue
+	}
 	for _, span := range r.BrokenSpans() {
 		run.Expected = append(run.Expected, ExpectedSpan{span.Start, span.End, span.Label})
 	}

@@ -46,7 +46,7 @@ var (
 	KillLeader = &Verb{Name: "crash", Label: "Crash the leader", Rank: 9}
 
 	crash   = &Verb{Name: "crash", Label: "Crash"}
-	pause   = &Verb{Name: "pause", Label: "Pause"}
+	pause   = &Verb{Name: "pause", Label: "Pause the machine"}
 	restart = &Verb{Name: "restart", Label: "Restart"}
 	resume  = &Verb{Name: "restart", Label: "Resume"}
 )

@@ -25,6 +25,9 @@ type Property struct {
 	HeldUntil time.Duration `json:"heldUntil"`
 	// Doubt explains why the result is unknown from HeldUntil until any violation.
 	Doubt string `json:"doubt,omitempty"`
+	// Waived reports whether the run does what the property's name forbids, but the service's
+	// configuration allows it. HeldUntil is then zero, and Doubt describes what happened.
+	Waived bool `json:"waived,omitempty"`
 }
 
 // Throughout is the [Property.HeldUntil] of a property that held for the whole run.

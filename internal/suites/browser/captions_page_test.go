@@ -66,12 +66,12 @@ func TestCompareCarriesFaults(t *testing.T) {
 }
 
 // Starting or ending a comparison leaves the cursor where it is, but must still update the caption.
-func TestComparisonCaptionNamesProtocol(t *testing.T) {
+func TestCaptionMovesToItsRunInComparison(t *testing.T) {
 	const caption = "S1 is the leader in term 1, but it is paused."
 	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&faults=pause,start=400ms,target=S1&at=450ms")
 	await(t, ctx, fmt.Sprintf(`%s === %q`, said, caption))
 	do(t, ctx, evaluate(`play.showTools(true)`), click("#compare summary"), click("#compare .menu button:first-child"))
-	await(t, ctx, fmt.Sprintf(`play.state.runs.length === 2 && %s === %q`, said, "Raft: "+caption))
+	await(t, ctx, fmt.Sprintf(`play.state.runs.length === 2 && %s === "" && %s[0] === %q`, said, captions, caption))
 	do(t, ctx, click("#undo"))
 	await(t, ctx, fmt.Sprintf(`play.state.runs.length === 1 && %s === %q`, said, caption))
 }

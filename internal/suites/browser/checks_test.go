@@ -6,8 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
+
+	"quorumlab/internal/draw/recording"
+	"quorumlab/lab"
 )
 
 const (
@@ -150,4 +155,55 @@ func TestStepModeWorksAfterMistypedLink(t *testing.T) {
 	until(t, ctx, `document.querySelector(".step-told").textContent === "Copied the link"`)
 	do(t, ctx, chromedp.KeyEvent("?"))
 	until(t, ctx, `document.querySelector("#keys[open]")?.textContent.includes("Focus the nearest button")`)
+}
+
+func TestQueueShowsCountsAndWaivedProperty(t *testing.T) {
+	ctx := visit(t, player(t)+"/#queue-unknown-receive/raft/1?v=7")
+	await(t, ctx, `/never delivered\s+54\s/.test(play.find("#counts").innerText)`)
+	await(t, ctx, resultOfCheck("Lost Message")+`.startsWith("–")`)
+	picture(t, ctx, "queue-counts")
+}
+
+// A deadline can pass between two events, and the earlier event has not violated anything.
+func TestCrossWaitsForTheTimeOfItsViolation(t *testing.T) {
+	s, err := lab.ByName("sandbox")
+	if err == nil {
+		s, err = s.With("duration=1s", "faults=partition,start=400ms,end=900ms,side=S5;request,at=450ms,from=C1")
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Expect = []lab.Expectation{lab.CaughtUpBy(777*time.Millisecond, "S5")}
+	ctx := visit(t, recorded(t, recordedRuns{runs: []*recording.Run{recording.Record(s, lab.Raft, 1)}}))
+	const crossed = `Boolean(document.querySelector('li[data-holds="false"]') && ` + redCaption + `)`
+	do(t, ctx, evaluate(`window.violation = play.state.runs[0].recording.violations[0]; play.goTo(violation.event)`))
+	await(t, ctx, `play.state.events[0] === violation.event`)
+	if !ask[bool](t, ctx, `play.state.time < violation.at`) {
+		t.Fatal("the test needs a violation between two events")
+	}
+	if ask[bool](t, ctx, crossed) {
+		t.Error("the cross appears before the violation")
+	}
+	press(t, ctx, "b")
+	await(t, ctx, `play.state.time === violation.at && location.hash.endsWith("at=violation") && `+crossed)
+	press(t, ctx, kb.Home)
+	do(t, ctx, evaluate(`play.setSpeed(1); play.start()`))
+	await(t, ctx, `!play.state.playing && play.state.time === violation.at && `+crossed)
+}
+
+func TestMenusReturnToShownRunAfterInvalidSeed(t *testing.T) {
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7")
+	do(t, ctx, evaluate(`play.find("#seed").value = "x"`), setValue("#protocol", "paxos"))
+	await(t, ctx, `play.find("#problem").textContent.includes("seed")`)
+	if got := ask[string](t, ctx, `play.find("#protocol").value + play.find("#seed").value`); got != "raft1" {
+		t.Errorf("the header shows %q above the Raft run with seed 1", got)
+	}
+}
+
+func TestOnlyPlaybackIsCalledPause(t *testing.T) {
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms")
+	press(t, ctx, "1")
+	if all := ask[[]string](t, ctx, controls); slices.Contains(all, "Pause") || !slices.Contains(all, "Pause the server") {
+		t.Errorf("unexpected controls of a paused player: %q", all)
+	}
 }

@@ -85,7 +85,7 @@ func TestComparison(t *testing.T) {
 		}
 	}
 	until(`play.state.runs.length === 2 && document.querySelectorAll("#runs .run").length === 2`)
-	until(`document.querySelector("#said").textContent.includes("crashes")`)
+	until(`document.querySelector("#runs .sentence").textContent.includes("crashes")`)
 	until(`document.querySelectorAll("#report .verdict").length === 2`)
 	picture(t, ctx, "compare-pair")
 

@@ -82,7 +82,7 @@ func TestQueuePlayground(t *testing.T) {
 	link := ask[string](t, ctx, `(play.keepAddress(), location.href)`)
 
 	do(t, ctx, evaluate(`document.querySelector('#service [data-machine="C2"]').click()`))
-	perform(t, ctx, "Pause", "pause,")
+	perform(t, ctx, "Pause the machine", "pause,")
 	stepUntil(t, ctx, "C2 is paused")
 	perform(t, ctx, "Crash the leader", "crash,")
 	stepUntil(t, ctx, "is the new leader")
