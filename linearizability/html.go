@@ -107,7 +107,7 @@ func (s selector) writePage(w io.Writer, shown selection) error {
 		unordered = append(unordered, porcupine.Annotation{Tag: "initial state", Description: initial, Start: first.Call})
 	}
 	if shown.extent != "" {
-		unordered = append(unordered, porcupine.Annotation{Tag: "excerpt", Description: shown.extent, Start: first.Call, End: all.end()})
+		unordered = append(unordered, porcupine.Annotation{Tag: "excerpt", Description: shown.extent, Start: first.Call})
 	}
 	info.AddAnnotations(unordered)
 	return porcupine.Visualize(model, info, w)

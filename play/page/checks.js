@@ -27,7 +27,7 @@
     const doubts = new Set(withResult(all, "unknown").map((v) => v.doubt));
     return [
       play.make("ul", { "aria-label": label }, ...[...bad, ...main].map(row)),
-      ...folded(held, `${held.length}${isBrief ? "" : " more"} ${held.length > 1 ? "hold" : "holds"}`, "More invariants"),
+      ...folded(held, isBrief ? "Properties that hold" : `${held.length} more ${held.length > 1 ? "hold" : "holds"}`, "More invariants"),
       ...folded(unknown, `${unknown.length} more ${unknown.length > 1 ? "are" : "is"} unknown`, "Invariants with an unknown result"),
       ...(doubts.size ? [play.make("p", { class: "note" }, [...doubts].join(" "))] : []),
     ];

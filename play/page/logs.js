@@ -6,6 +6,9 @@
   const minColumns = 3, maxFontSize = 26;
   const namesWidth = 3.6; // in multiples of the font size
 
+  /** Returns the font size of commands. @param {number} size */
+  const smallFont = (size) => Math.max(size * 0.8, 10);
+
   /** @type {(s: SceneServer, index: number) => LogEntry | null} */
   const entryOf = (s, index) => (index >= s.first && index <= s.last ? s.entry(index) : null);
 
@@ -70,15 +73,15 @@
       if (index < s.first && width > 27) pen.text(middle, y + height / 2 + size * 0.3, width > size * 3.6 ? "snapshot" : "snap", { fill: play.colour("muted"), size: size * 0.8, align: "middle", max });
       return;
     }
-    const state = s.up ? (index <= s.committed ? "committed" : "open") : index <= s.stored ? "stored" : "unsynced", small = Math.max(size * 0.8, 10);
+    const state = s.up ? (index <= s.committed ? "committed" : "open") : index <= s.stored ? "stored" : "unsynced", small = smallFont(size);
     pen.box(x, y, width, height, styleOf(state, colourTerm(servers, entry, index)));
     const isLearned = !entry.term && words.term && play.shows("terms");
-    if (isLearned && height > size + small + 4 && play.textWidth("learned", small) <= max) {
+    if (isLearned && hasTwoLines(height, size) && play.textWidth("learned", small) <= max) {
       pen.text(middle, y + height / 2 - size * 0.1, "learned", { fill: play.colour("muted"), size: small, align: "middle", max });
       pen.text(middle, y + height / 2 + small * 1.02, entry.text, { fill, size: small, align: "middle", max });
       return;
     }
-    const both = entry.term && entry.text && height > size + small + 4 && play.textWidth(entry.text, small * 0.9) <= max;
+    const both = entry.term && entry.text && hasTwoLines(height, size) && play.textWidth(entry.text, small * 0.9) <= max;
     const halves = entry.text.split("->"); // a change, such as a joint configuration
     if (!both && halves.length === 2 && height > small * 2) {
       const fitting = Math.min(small, (height - 4) / 2.2), style = { fill, size: fitting, align: "middle", max };
@@ -108,12 +111,34 @@
     return words.term && play.shows("terms") ? [...key, { text: words.term }] : key;
   }
 
-  /** @type {(logs: SceneServer[]) => LogEntry[]} */
-  const lastEntries = (logs) => logs.flatMap((s) => [0, 1, 2].map((back) => entryOf(s, s.last - back) || { term: "1", text: "" }));
+  /** @type {(logs: SceneServer[], count?: number) => LogEntry[]} */
+  const lastEntries = (logs, count = 3) => logs.flatMap((s) => [...Array(count).keys()].map((back) => entryOf(s, s.last - back) || { term: "1", text: "" }));
   /** @type {(entries: LogEntry[], size: number) => number} */
   const boxWidth = (entries, size) => clamp(Math.ceil(Math.max(...entries.map((e) => play.textWidth(e.text, size * 0.8)), 0) / size) + 0.6, 3.2, 7) * size;
   /** @type {(width: number, height: number, scene: Scene) => number} */
   const fontSize = (width, height, { servers }) => clamp(Math.min(height / (servers.length + 0.5) * 0.25, width * 0.042), 11, maxFontSize);
+
+  /** Reports whether a box is tall enough to show a command below its term. @type {(height: number, size: number) => boolean} */
+  const hasTwoLines = (height, size) => height > size + smallFont(size) + 4;
+
+  /**
+   * Returns the width of the boxes. They show their commands, unless that would hide a part of a short log, or
+   * leave too few columns of a long log. A box without a term always shows its command.
+   * @type {(logs: SceneServer[], room: number, height: number, size: number) => number}
+   */
+  function columnWidth(logs, room, height, size) {
+    const minWithCommands = 4, minWidth = 24, maxShortLog = 13, padding = 9;
+    const last = lastEntries(logs), small = smallFont(size), usual = boxWidth(last, size);
+    if (last.some((e) => e.text && !e.term)) return usual;
+    const widthOf = (/** @type {LogEntry} */ e) => (hasTwoLines(height, size) ? play.textWidth(e.text, small * 0.9) : play.textWidth(`${e.term}: ${e.text}`, small));
+    // Many entries determine the width, so that it rarely changes during playback.
+    const needed = Math.max(...lastEntries(logs, maxShortLog).map(widthOf), size * 2) + padding;
+    const wanted = Math.max(usual, Math.min(needed, 7 * size));
+    const end = Math.max(...logs.map((s) => s.last), 0), whole = Math.min(room / (end + 1), wanted);
+    if (end <= maxShortLog && whole >= minWidth) return whole;
+    const columns = Math.floor(room / needed);
+    return columns >= minWithCommands ? Math.min(room / Math.min(columns, minWithCommands + 1), wanted) : size * 2.8;
+  }
 
   /** Returns the width that the logs need to show every index legibly. @type {(scene: Scene, size: number) => number} */
   function minLogsWidth({ servers }, size) {
@@ -167,11 +192,7 @@
     const grid = placeKey(pen, width, height, scene, leader);
     const size = fontSize(grid.width, grid.height, scene), names = size * namesWidth, header = size * 1.6;
     const row = Math.min((grid.height - header) / servers.length, size * 4.2), high = row - Math.min(size * 1.15, row * 0.34), top = header + (grid.height - header - row * servers.length) / 2;
-    // Boxes are as wide as the last commands if there is room, or else only show the term.
-    const last = lastEntries(logs), room = grid.width - names - 4;
-    const wanted = boxWidth(last, size);
-    const whole = Math.min(room / (Math.max(...logs.map((s) => s.last), 0) + 1), wanted), termless = last.some((e) => e.text && !e.term);
-    const wide = !termless && whole >= 24 && logs.every((s) => s.last < 14) ? whole : termless || (room / wanted >= 5 && high > size * 2.2) ? wanted : size * 2.8;
+    const room = grid.width - names - 4, wide = columnWidth(logs, room, high, size);
     // The grid ends with the first free index, but is never so narrow that it stops looking like a log.
     const needed = Math.max(...logs.map((s) => s.last + 1), minColumns), fitting = Math.max(Math.floor(room / wide + 0.01), 1);
     const columns = play.logColumns(logs, Math.min(needed, fitting)), left = (/** @type {number} */ index) => names + columns.indexOf(index) * wide;

@@ -468,3 +468,18 @@ func TestPlayerShowsMostRecentLink(t *testing.T) {
 		})
 	}
 }
+
+// A long log shows fewer entries rather than omitting their commands.
+func TestLongLogShowsCommands(t *testing.T) {
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=7&set=duration=1500ms;servers=3;rate=200;read-share=0&at=1400ms")
+	await(t, ctx, scene+`.servers[0].last > 100`)
+	picture(t, ctx, "long-log")
+	commands := ask[int](t, ctx, `(() => {
+		const pen = new play.SvgPen(), { clientWidth, clientHeight } = play.find(".logs");
+		play.drawLogs(pen, clientWidth, clientHeight, `+scene+`);
+		return pen.finish(1, 1).split("←").length - 1;
+	})()`)
+	if commands < 6 {
+		t.Errorf("the logs of three servers show only %d commands", commands)
+	}
+}
