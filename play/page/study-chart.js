@@ -159,11 +159,13 @@
     return picture(panel, width, panel.height ?? height, shades(panel, x, width), grid, ...curves, ...links);
   }
 
-  /** bandLegend returns an item for the bands, if the charts contain any. @param {SVGElement[]} charts */
-  function bandLegend(charts) {
+  /** bandLegend returns an item for the bands, if the charts contain any. @type {(panels: StudyPanel[], charts: SVGElement[]) => HTMLElement[]} */
+  function bandLegend(panels, charts) {
     if (!charts.some((one) => one.querySelector(".band"))) return [];
     const sample = shape("svg", { width: 24, height: 16, style: "color: var(--muted)" }, shape("rect", { class: "band", width: 24, height: 16 }));
-    return [play.make("li", {}, sample, "95 % confidence interval")];
+    const risesFromZero = panels.some((panel) => panel.curves.some((curve) => curve.points.some((p) => p.y === 0 && p.high)));
+    const reason = risesFromZero ? ", which extends above a zero because the event may be rare" : "";
+    return [play.make("li", {}, sample, `95 % confidence interval${reason}`)];
   }
 
   /**

@@ -103,7 +103,7 @@ func TestSavedPlotFillsItsImage(t *testing.T) {
 	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=servers=3,5&set=duration=1s&measure=leaderless&seeds=3")
 	until(t, ctx, studyEnded)
 	svg := downloadBy(t, ctx, click(`#study-save [data-save="svg"]`)).Content
-	if !strings.Contains(charactersIn(t, svg), withoutSpace("95 % confidence interval")) {
+	if !strings.Contains(charactersIn(t, svg), withoutSpace("95 % confidence interval, which extends above a zero")) {
 		t.Error("the legend does not explain the band")
 	}
 	blank := call[float64](t, ctx, `(text) => {
@@ -117,7 +117,7 @@ func TestSavedPlotFillsItsImage(t *testing.T) {
 }
 
 func TestBarValueStandsOnItsBar(t *testing.T) {
-	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=faults=crash,start=600ms,target=leader&set=duration=1500ms&set=clients=2&measure=gap&seeds=3")
+	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=faults=crash,start=600ms,target=leader&set=duration=1500ms&set=clients=2&measure=leaderless&seeds=3")
 	until(t, ctx, studyEnded)
 	picture(t, ctx, "study-bar-values")
 	gaps := ask[[]float64](t, ctx, `[...document.querySelectorAll("#study-panels g:has(> .whisker)")].map((bar) =>
