@@ -187,6 +187,7 @@ func (r *Run) addChecks() {
 	r.Violations = []Violation{}
 	r.Stopped = checks.Stopped
 	for _, found := range checks.Violations {
+		found.At = min(found.At, r.Length) // the page shows a violation from its time on, and cannot go past the end
 		v := Violation{found, r.EventAt(found.At)}
 		r.Violations = append(r.Violations, v)
 		if v.IsReported {
