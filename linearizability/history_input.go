@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"quorumlab/internal/text/names"
-
 	"quorumlab/internal/text/strictjson"
 )
 

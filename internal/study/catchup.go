@@ -13,7 +13,7 @@ func (r *run) catchUp() reading {
 	switch {
 	case !r.catchUps.HasReturn():
 		return withheldReading(noReturn)
-	case !r.catchUps.HasApplied() && r.served.Completed(r.served.Window) > 0:
+	case !r.catchUps.HasApplied() && r.Served.Completed(r.Served.Window) > 0:
 		return withheldReading(noAppliedIndex)
 	}
 	longest, atLeast := r.catchUps.Longest()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"quorumlab/internal/measure/watch"
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/internal/text/names"
 	"quorumlab/lab"
 	"quorumlab/sim"
@@ -17,7 +18,7 @@ import (
 // whyNeedsSizes returns a clause that explains why a run depends on its message sizes, or "" if the
 // study's author did nothing to make them matter.
 func (p *Plan) whyNeedsSizes(at position, seed uint64) string {
-	s := scenarioForSeed(at.scenario, seed).WithDefaults()
+	s := setup.ForSeed(at.scenario, seed).WithDefaults()
 	switch {
 	case slices.ContainsFunc(p.study.Measure, Measure.isBytes):
 		return "measures bytes"

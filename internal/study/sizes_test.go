@@ -10,6 +10,7 @@ import (
 
 	"quorumlab/examples/textbookraft"
 	"quorumlab/internal/measure/watch"
+	"quorumlab/internal/narrative/setup"
 	"quorumlab/lab"
 	"quorumlab/sim"
 )
@@ -60,7 +61,7 @@ func TestSwarmsRandomBandwidthNeedsNoSizes(t *testing.T) {
 		limited, at := 0, plan.positions[0]
 		for seed := range uint64(100) {
 			assert.Empty(t, plan.whyNeedsSizes(at, seed), "%s, seed %d", s.Name, seed)
-			if limitsBandwidth(scenarioForSeed(at.scenario, seed), seed) {
+			if limitsBandwidth(setup.ForSeed(at.scenario, seed), seed) {
 				limited++
 			}
 		}

@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"quorumlab/internal/draw/slide"
+	"quorumlab/internal/narrative/diagramdata"
 	"quorumlab/internal/narrative/sequence"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/internal/text/digits"
@@ -240,15 +241,15 @@ func labelsIn(slides []*slide.Slide) (labels [][]sequence.Line) {
 // diagramCapture is a renderer that only keeps the diagram that it receives.
 type diagramCapture struct {
 	lab.Renderer
-	diagram sequence.Diagram
+	diagram diagramdata.Diagram
 }
 
-func (c *diagramCapture) DiagramAt(d sequence.Diagram, _, _ float64) ([]sequence.File, error) {
+func (c *diagramCapture) DiagramAt(d diagramdata.Diagram, _, _ float64) ([]diagramdata.File, error) {
 	c.diagram = d
 	return nil, nil
 }
 
-func diagramOf(t *testing.T, r *lab.Result) sequence.Diagram {
+func diagramOf(t *testing.T, r *lab.Result) diagramdata.Diagram {
 	capture := new(diagramCapture)
 	lab.RegisterRenderer(capture)
 	_, err := lab.SequenceDiagram(300, 0, r)

@@ -13,6 +13,7 @@ import (
 	"quorumlab/examples/textbookpaxos"
 	"quorumlab/examples/textbookraft"
 	"quorumlab/internal/narrative/causal"
+	"quorumlab/internal/narrative/diagramdata"
 	"quorumlab/internal/narrative/sequence"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -100,7 +101,7 @@ func TestDiagramShowsElectionThatDeposesLeader(t *testing.T) {
 
 // showsSourceOfTerm reports whether the sender of m is a candidate or a leader, or else one of the arrows
 // gives the sender its term.
-func showsSourceOfTerm(run *sequence.Run, arrows []*sequence.Arrow, m *causal.Journey) bool {
+func showsSourceOfTerm(run *diagramdata.Run, arrows []*sequence.Arrow, m *causal.Journey) bool {
 	sender := run.StatusAfter(m.Cause)
 	return sender.Role != node.FollowerRole || slices.ContainsFunc(arrows, func(a *sequence.Arrow) bool {
 		if a.To != m.From || a.Received == nil {

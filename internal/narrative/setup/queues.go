@@ -22,6 +22,20 @@ func IsQueue(s lab.Scenario) bool {
 	return slices.Contains(queueWorkloads(), s.Workload.Name)
 }
 
+// IsLog reports whether the scenario uses a log with a consumer group, rather than a work queue.
+func IsLog(s lab.Scenario) bool {
+	settable := s.Settable()
+	takes := func(name string) bool {
+		return slices.ContainsFunc(settable, func(t lab.Setting) bool { return t.Name == name })
+	}
+	return takes("partitions") && !takes("lease")
+}
+
+// LogWords replaces queue terminology with log terminology. The latency of a log record ends when a
+// consumer has processed it, and "acknowledgement" would be confused with the producer's acks
+// setting.
+var LogWords = strings.NewReplacer("acknowledgement", "processing", "acknowledged", "processed", "queue", "log")
+
 var queueWorkloads = sync.OnceValue(func() (names []string) {
 	for _, s := range SimpleScenarios() {
 		names = append(names, s.Workload.Name)
