@@ -125,7 +125,7 @@ func TestFaultTargetsExist(t *testing.T) {
 				assert.Empty(t, names, "Raft has no separate heartbeat response")
 				continue
 			}
-			for _, name := range strings.Split(names, "+") {
+			for name := range strings.SplitSeq(names, "+") {
 				assert.True(t, slices.Contains(types, name), fmt.Sprintf("%s, purpose %d: %q", c.protocol.Name, purpose, name))
 			}
 		}

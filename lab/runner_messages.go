@@ -57,7 +57,7 @@ func (p Protocol) withMessages(s Scenario) (Protocol, error) {
 	}
 	var err error
 	for _, types := range p.purposes {
-		for _, name := range strings.Split(types, "+") {
+		for name := range strings.SplitSeq(types, "+") {
 			found[name] = true // include types too rare to have been observed
 			if strings.ContainsAny(name, unfiltered+",") {
 				err = fmt.Errorf("MessagePurposes returned %q; want unqualified type names joined by +, such as Prepare+Accept", types)

@@ -3,6 +3,7 @@ package linearizability
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/big"
 	"math/rand/v2"
 	"slices"
@@ -22,12 +23,8 @@ type referenceState struct {
 
 func (p referenceState) clone() referenceState {
 	c := referenceState{counts: p.counts, registers: map[string]any{}, counters: map[string]*big.Int{}, lists: map[string][]string{}}
-	for k, v := range p.registers {
-		c.registers[k] = v
-	}
-	for k, v := range p.counters {
-		c.counters[k] = v
-	}
+	maps.Copy(c.registers, p.registers)
+	maps.Copy(c.counters, p.counters)
 	for k, v := range p.lists {
 		c.lists[k] = slices.Clone(v)
 	}

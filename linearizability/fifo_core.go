@@ -64,8 +64,8 @@ func (f *fifo) dequeuedPair() (a, b int32, found bool) {
 	puts := times.sort(len(answered), func(k int32) int64 { return f.entries[answered[k]].put.from })
 	ends := times.sort(len(answered), func(k int32) int64 { return f.entries[answered[k]].put.to })
 	first := none // among the values enqueued after a, the first to be dequeued
-	for k := len(ends) - 1; k >= 0; k-- {
-		a := answered[ends[k]]
+	for _, end := range slices.Backward(ends) {
+		a := answered[end]
 		for len(puts) > 0 {
 			late := answered[puts[len(puts)-1]]
 			if f.entries[late].put.from <= f.entries[a].put.to {

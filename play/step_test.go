@@ -32,7 +32,7 @@ func TestStepsThroughFigure8(t *testing.T) {
 		require.Equal(t, at, now.At)
 		results += now.Moments[at-1].Results
 	}
-	for _, line := range strings.Split(results, "\n") {
+	for line := range strings.SplitSeq(results, "\n") {
 		assert.Contains(t, string(file), line)
 	}
 	end := step(string(file), -1, "")

@@ -195,7 +195,7 @@ func (p *diagramPainter) paint() {
 func (p *diagramPainter) footnotes() []string {
 	var notes []string
 	add := func(text string) {
-		for _, line := range strings.Split(text, "\n") {
+		for line := range strings.SplitSeq(text, "\n") {
 			notes = append(notes, wrap.Lines(line, int((p.scale.left+min(p.scale.wide, diagramWidth))/charWidth))...)
 		}
 	}

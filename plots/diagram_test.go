@@ -70,7 +70,7 @@ func wellFormed(t require.TestingT, data []byte) map[string]int {
 				assert.NotContains(t, a.Value, "NaN")
 				assert.NotContains(t, a.Value, "Inf")
 				if a.Name.Local == "class" {
-					for _, c := range strings.Fields(a.Value) {
+					for c := range strings.FieldsSeq(a.Value) {
 						classes[e.Name.Local+"."+c]++
 					}
 				}

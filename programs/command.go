@@ -195,10 +195,11 @@ func (b builder) list(ctx context.Context, path string) (p listedPackage, err er
 // symbol names, and each path is enclosed in commas.
 func (b builder) kernelPackages(ctx context.Context) (string, error) {
 	out, err := b.run(ctx, "list", "-overlay", b.overlay, "-deps", "quorumlab/programs")
-	all := ","
+	var all strings.Builder
+	all.WriteString(",")
 	for name := range strings.FieldsSeq(out) {
 		last := strings.LastIndex(name, "/") + 1
-		all += name[:last] + strings.ReplaceAll(name[last:], ".", "%2e") + ","
+		all.WriteString(name[:last] + strings.ReplaceAll(name[last:], ".", "%2e") + ",")
 	}
-	return all, err
+	return all.String(), err
 }

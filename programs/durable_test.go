@@ -293,7 +293,7 @@ func TestRealFilesAreNotModified(t *testing.T) {
 		t.Cleanup(func() { os.RemoveAll(folder) })
 		folder, err = filepath.Abs(folder)
 		require.NoError(t, err)
-		for _, name := range strings.Split("abcdefgh", "") {
+		for name := range strings.SplitSeq("abcdefgh", "") {
 			put(filepath.Join(folder, name), "o", 0).Close()
 		}
 		t.Setenv(variable, folder)

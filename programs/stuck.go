@@ -112,7 +112,7 @@ func explainStuck(printed string) (text string, stuck bool) {
 		return "", false
 	}
 	text = "virtual time has stopped advancing. A program is spinning in a loop without sleeping or synchronising, or is blocked on something outside the simulator. Use a channel, a sync.Cond or time.Sleep to wait."
-	for _, goroutine := range strings.Split(trace, "\n\n") {
+	for goroutine := range strings.SplitSeq(trace, "\n\n") {
 		if runningGoroutine.MatchString(goroutine) {
 			return text + " This goroutine was running:\n" + firstLines(withoutKernel(goroutine), 20), true
 		}

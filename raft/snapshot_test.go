@@ -111,7 +111,7 @@ func TestLargeCommandsTriggerSnapshot(t *testing.T) {
 // Log segments that a snapshot covers are deleted from the disk.
 func TestSnapshotDeletesOldSegments(t *testing.T) {
 	f := bootConfig(t, 2, snapshotting(3, 1))
-	for i := Index(0); i < 100; i++ {
+	for i := range Index(100) {
 		f.ask(1, AppendEntries{Term: 1, PrevLogIndex: i, PrevLogTerm: f.log.term(i), Entries: testEntries(i+1, 1), LeaderCommit: i + 1})
 		if _, due := f.env.timers[SnapshotTimer]; due {
 			f.expire(SnapshotTimer)

@@ -151,7 +151,7 @@ func TestTypeName(t *testing.T) {
 		require.Equal(t, want, typeName(reflect.TypeOf(message)))
 	}
 	require.Empty(t, typeName(nil))
-	require.Empty(t, typeName(reflect.TypeOf([]int{})))
+	require.Empty(t, typeName(reflect.TypeFor[[]int]()))
 }
 
 // threeMessages is a handler that records the messages it receives. On S1, it also sends 1, 2

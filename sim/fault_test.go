@@ -96,9 +96,9 @@ func TestFaultsAreIndependent(t *testing.T) {
 	require.NotEqual(t, want, chosen(2, all))
 	for i := range all {
 		var rest Schedule // every fault except the i-th, in reverse order
-		for j := len(all) - 1; j >= 0; j-- {
+		for j, a := range slices.Backward(all) {
 			if j != i {
-				rest = append(rest, all[j])
+				rest = append(rest, a)
 			}
 		}
 		for f, e := range chosen(1, rest) {

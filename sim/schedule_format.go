@@ -166,14 +166,15 @@ func atField(fields []strictjson.Member, err error) error {
 // FaultText encodes a fault as a string without spaces that is suitable for URLs, such as
 // "crash,start=2s,end=4s,target=S1". It uses the same field names and values as schedule files.
 func FaultText(f Fault) string {
-	text := f.Kind()
+	var text strings.Builder
+	text.WriteString(f.Kind())
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
 		value := reflect.Indirect(reflect.ValueOf(f)).FieldByIndex(field.index)
 		if !field.optional || !value.IsZero() {
-			text += "," + field.name + "=" + escape(fieldText(value))
+			text.WriteString("," + field.name + "=" + escape(fieldText(value)))
 		}
 	}
-	return text
+	return text.String()
 }
 
 func fieldText(value reflect.Value) string {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 
 	"quorumlab/internal/text/names"
 	"quorumlab/node"
@@ -147,11 +148,9 @@ func (h *contentHash) addReference(v reflect.Value) {
 
 // follow calls deeper to hash the target of a reference, unless doing so would enter a cycle.
 func (h *contentHash) follow(to pathReference, deeper func()) {
-	for _, v := range h.path {
-		if v == to {
-			h.mix(1)
-			return
-		}
+	if slices.Contains(h.path, to) {
+		h.mix(1)
+		return
 	}
 	h.path = append(h.path, to)
 	deeper()

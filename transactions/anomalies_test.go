@@ -21,7 +21,7 @@ import (
 func parse(text string) History {
 	var h History
 	now, overlap := int64(0), false
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if word == "|" {
 			overlap = !overlap
 			now += 10

@@ -127,9 +127,9 @@ func (ix *index) addRealtimeVersionOrder(g *graph) {
 // t did not write it.
 func (ix *index) written(t, key int32) int32 {
 	steps := ix.h[t].Steps
-	for i := len(steps) - 1; i >= 0; i-- {
-		if steps[i].Kind.writes() && steps[i].Key == ix.names[key] {
-			v, _ := ix.find(key, steps[i].Value)
+	for _, step := range slices.Backward(steps) {
+		if step.Kind.writes() && step.Key == ix.names[key] {
+			v, _ := ix.find(key, step.Value)
 			return v
 		}
 	}

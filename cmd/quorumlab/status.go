@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"strings"
 	"time"
 )
 
@@ -100,11 +101,12 @@ func showActivity(w io.Writer, what string, details ...fmt.Stringer) (done func(
 		for {
 			select {
 			case <-tick.C:
-				text := what
+				var text strings.Builder
+				text.WriteString(what)
 				for _, d := range details {
-					text += ", " + d.String()
+					text.WriteString(", " + d.String())
 				}
-				s.show("%s, %v", text, s.elapsed().Round(time.Second))
+				s.show("%s, %v", text.String(), s.elapsed().Round(time.Second))
 			case <-stop:
 				s.clear()
 				return

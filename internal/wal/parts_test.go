@@ -307,7 +307,7 @@ func TestPartRepeatedBetweenOtherPartsIsWrittenOnce(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	copies := 0
-	for _, name := range strings.Fields(r.files()) {
+	for name := range strings.FieldsSeq(r.files()) {
 		content, err := r.env.disk.Read(name)
 		require.NoError(t, err)
 		copies += strings.Count(string(content), string(repeated.Bytes()))

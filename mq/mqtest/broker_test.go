@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -40,8 +41,8 @@ func outcome(t *testing.T, test func(t testing.TB)) (printed string) {
 		var done sync.WaitGroup
 		done.Go(func() { test(u) })
 		done.Wait()
-		for i := len(u.cleanups) - 1; i >= 0; i-- {
-			u.cleanups[i]()
+		for _, v := range slices.Backward(u.cleanups) {
+			v()
 		}
 		printed = u.output.String()
 	})

@@ -30,7 +30,7 @@ func chargingTwice() System {
 	check := func(end End) error {
 		file, _ := os.ReadFile(end.Path("billing", "charges"))
 		charges := make(map[string]int)
-		for _, order := range strings.Fields(string(file)) {
+		for order := range strings.FieldsSeq(string(file)) {
 			charges[order]++
 		}
 		for _, n := range end.Accepted {

@@ -74,7 +74,7 @@ func (c *cluster) runStep(step string) []paxosrules.Violation {
 		s.promised = append(s.promised, number(ballot))
 		s.status.Term = max(s.status.Term, number(ballot))
 	}
-	for _, e := range strings.Fields(log) {
+	for e := range strings.FieldsSeq(log) {
 		s.log = append(s.log, node.LogEntry{Term: number(e), Command: strings.Trim(e, "0123456789*-")})
 		s.status.Last++
 		if e == "-" {

@@ -69,7 +69,7 @@ func (c *cluster) runStep(step string) []raftrules.Violation {
 	s := c.servers[id]
 	roles := map[string]node.Role{"follower": node.FollowerRole, "candidate": node.CandidateRole, "leader": node.LeaderRole}
 	*s = fakeServer{status: node.Status{Role: roles[words[1]], Term: number(words[2]), First: 1}}
-	for _, e := range strings.Fields(log) {
+	for e := range strings.FieldsSeq(log) {
 		s.log = append(s.log, node.LogEntry{Term: number(e), Command: strings.Trim(e, "0123456789*")})
 		s.status.Last++
 		if e == "-" {

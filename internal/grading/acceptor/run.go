@@ -3,6 +3,7 @@ package acceptor
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"quorumlab/internal/grading"
@@ -36,11 +37,12 @@ type reply struct {
 }
 
 func (s step) describe(f faults) string {
-	text := s.event.describe(f)
+	var text strings.Builder
+	text.WriteString(s.event.describe(f))
 	for _, r := range s.sent {
-		text += fmt.Sprintf("; it sends %s to S%d", describeReply(r.message), r.to)
+		text.WriteString(fmt.Sprintf("; it sends %s to S%d", describeReply(r.message), r.to))
 	}
-	return text
+	return text.String()
 }
 
 // run applies the events, and then lets the acceptor finish its work.

@@ -104,7 +104,7 @@ func (s searcher) shrink(f *failedRun) *failedRun {
 	})
 	for size := -1; size != f.size() && runs < shrinkRuns; {
 		size = f.size()
-		for i := len(f.run.Faults) - 1; i >= 0; i-- {
+		for i := range slices.Backward(f.run.Faults) {
 			try(func(r *lab.Replay) bool {
 				r.Schedule = slices.Delete(slices.Clone(r.Schedule), i, i+1)
 				return true

@@ -83,14 +83,15 @@ func Program(solution string, functions ...string) (program string, names []stri
 		}
 		b.WriteString(s.between(written, f.Pos()))
 		written = f.End()
-		dispatch := "switch mutant {\n"
+		var dispatch strings.Builder
+		dispatch.WriteString("switch mutant {\n")
 		for _, one := range e.edits {
 			names = append(names, unique(names, f.Name.Name+": "+one.name))
 			suffix := fmt.Sprint("Mutant", len(names))
-			dispatch += fmt.Sprintf("case %d:\n%s\n", len(names), forward(f, suffix))
+			dispatch.WriteString(fmt.Sprintf("case %d:\n%s\n", len(names), forward(f, suffix)))
 			b.WriteString(s.function(f, one, edit{from: f.Name.End(), to: f.Name.End(), code: suffix}))
 		}
-		b.WriteString(s.function(f, after(f.Body, dispatch+"}\n")))
+		b.WriteString(s.function(f, after(f.Body, dispatch.String()+"}\n")))
 	}
 	return b.String() + s.between(written, file.FileEnd) + helpers, names, nil
 }

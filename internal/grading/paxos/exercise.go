@@ -3,6 +3,7 @@ package paxos
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"quorumlab/docs/exercises/paxos/paper"
@@ -85,10 +86,11 @@ func promises() func(from, to string, m node.Message) string {
 		if !ok {
 			return ""
 		}
-		text := fmt.Sprintf("%s promises %s not to accept any ballot below %d", from, to, p.Ballot)
+		var text strings.Builder
+		text.WriteString(fmt.Sprintf("%s promises %s not to accept any ballot below %d", from, to, p.Ballot))
 		for _, a := range p.Accepted {
-			text += fmt.Sprintf(", and reports accepting %s with ballot %d in instance %d", cluster.TextOf(node.LogEntry{Text: string(a.Value.Command)}), a.Ballot, a.Instance)
+			text.WriteString(fmt.Sprintf(", and reports accepting %s with ballot %d in instance %d", cluster.TextOf(node.LogEntry{Text: string(a.Value.Command)}), a.Ballot, a.Instance))
 		}
-		return text
+		return text.String()
 	}
 }

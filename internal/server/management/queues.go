@@ -2,6 +2,7 @@ package management
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	client "github.com/rabbitmq/amqp091-go"
@@ -41,9 +42,7 @@ func (q queue) declare(ch *client.Channel) error {
 	if q.Type != "" {
 		all[typeArgument] = q.Type
 	}
-	for key, value := range q.Arguments {
-		all[key] = value
-	}
+	maps.Copy(all, q.Arguments)
 	_, err := ch.QueueDeclare(string(q.Name), bool(q.Durable), bool(q.AutoDelete), false, false, all)
 	return err
 }

@@ -103,11 +103,12 @@ func parse(a sim.Traits, verbs []*Verb) (*Verb, []string, error) {
 	if i < 0 {
 		var forms []string
 		for _, v := range verbs {
-			form := v.Name
+			var form strings.Builder
+			form.WriteString(v.Name)
 			for _, f := range v.Fields {
-				form += "+" + f.Value
+				form.WriteString("+" + f.Value)
 			}
-			forms = append(forms, form)
+			forms = append(forms, form.String())
 		}
 		return nil, nil, fmt.Errorf("do: %s does not support %.40q; want an action such as %s", a.Doer, a.Does, strings.Join(forms, " or "))
 	}

@@ -12,6 +12,7 @@ import (
 	"io"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -59,9 +60,9 @@ func Problems(svg []byte) (problems []string, err error) {
 // leavesBox reports whether the label l extends beyond the topmost opaque rectangle behind it, or
 // is covered by a rectangle that is drawn later.
 func (f *figure) leavesBox(l label) bool {
-	for i := len(f.boxes) - 1; i >= 0; i-- {
-		if f.boxes[i].overlaps(l.box) {
-			return i >= l.boxesBefore || !f.boxes[i].contains(l.box)
+	for i, v := range slices.Backward(f.boxes) {
+		if v.overlaps(l.box) {
+			return i >= l.boxesBefore || !v.contains(l.box)
 		}
 	}
 	return false

@@ -148,7 +148,7 @@ func raftWithLogs(seed uint64, candidate node.ID) *sim.World {
 	for i := range pastLogs {
 		w.AddServer(func(env node.Env) node.Handler {
 			var entries []raft.Entry
-			for _, word := range strings.Fields(pastLogs[i]) {
+			for word := range strings.FieldsSeq(pastLogs[i]) {
 				number, request := entryOf(word)
 				entries = append(entries, raft.Entry{Term: raft.Term(number), Request: request})
 			}

@@ -102,9 +102,10 @@ func describeField(field any) string {
 }
 
 func describeBatches(all []byte) string {
-	text := fmt.Sprint(len(all), " bytes")
+	var text strings.Builder
+	text.WriteString(fmt.Sprint(len(all), " bytes"))
 	for b := range topics.Batches(all) {
-		text += fmt.Sprintf(", %d records at %d of %v from sequence %d", b.Count(), b.Offset(), b.Producer(), sequence(b))
+		text.WriteString(fmt.Sprintf(", %d records at %d of %v from sequence %d", b.Count(), b.Offset(), b.Producer(), sequence(b)))
 	}
-	return text
+	return text.String()
 }
