@@ -195,11 +195,10 @@ func (b builder) list(ctx context.Context, path string) (p listedPackage, err er
 // symbol names, and each path is enclosed in commas.
 func (b builder) kernelPackages(ctx context.Context) (string, error) {
 	out, err := b.run(ctx, "list", "-overlay", b.overlay, "-deps", "quorumlab/programs")
-	var all strings.Builder
-	all.WriteString(",")
+	all := ","
 	for name := range strings.FieldsSeq(out) {
 		last := strings.LastIndex(name, "/") + 1
-		all.WriteString(name[:last] + strings.ReplaceAll(name[last:], ".", "%2e") + ",")
+		all += name[:last] + strings.ReplaceAll(name[last:], ".", "%2e") + ","
 	}
-	return all.String(), err
+	return all, err
 }

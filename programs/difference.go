@@ -21,22 +21,21 @@ const differenceAdvice = "The cause may be in this code or in code that ran earl
 
 // describeDifference explains which action each run took, and which code performed it.
 func (r *run) describeDifference(d *difference) string {
-	var text strings.Builder
-	text.WriteString(d.Error() + ". Two runs with the same seed diverged:")
+	text := d.Error() + ". Two runs with the same seed diverged:"
 	skipped := sharedPrefix(d.records[0].Data, d.records[1].Data)
 	for i, action := range d.records {
 		which := [...]string{"one", "the other"}[i]
 		if action.Kind == 0 {
-			text.WriteString(fmt.Sprintf("\n  %s run takes no further action at %v", which, d.at[i]))
+			text += fmt.Sprintf("\n  %s run takes no further action at %v", which, d.at[i])
 			continue
 		}
-		text.WriteString(fmt.Sprintf("\n  in %s run, %s %s at %v", which, r.name(r.machineOf(action.Life)), r.describeAction(action, skipped), d.at[i]))
-		text.WriteString(fmt.Sprintf("\n    in goroutine %d", action.Goroutine))
+		text += fmt.Sprintf("\n  in %s run, %s %s at %v", which, r.name(r.machineOf(action.Life)), r.describeAction(action, skipped), d.at[i])
+		text += fmt.Sprintf("\n    in goroutine %d", action.Goroutine)
 		for line := range strings.Lines(action.Caller) {
-			text.WriteString("\n    called from " + strings.TrimSpace(line))
+			text += "\n    called from " + strings.TrimSpace(line)
 		}
 	}
-	return text.String() + "\n" + differenceAdvice
+	return text + "\n" + differenceAdvice
 }
 
 // sharedPrefix returns the number of bytes to omit from a and b, so that their first difference

@@ -166,15 +166,14 @@ func atField(fields []strictjson.Member, err error) error {
 // FaultText encodes a fault as a string without spaces that is suitable for URLs, such as
 // "crash,start=2s,end=4s,target=S1". It uses the same field names and values as schedule files.
 func FaultText(f Fault) string {
-	var text strings.Builder
-	text.WriteString(f.Kind())
+	text := f.Kind()
 	for _, field := range fieldsOf(reflect.TypeOf(f)) {
 		value := reflect.Indirect(reflect.ValueOf(f)).FieldByIndex(field.index)
 		if !field.optional || !value.IsZero() {
-			text.WriteString("," + field.name + "=" + escape(fieldText(value)))
+			text += "," + field.name + "=" + escape(fieldText(value))
 		}
 	}
-	return text.String()
+	return text
 }
 
 func fieldText(value reflect.Value) string {

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"strings"
 	"time"
 )
 
@@ -101,12 +100,11 @@ func showActivity(w io.Writer, what string, details ...fmt.Stringer) (done func(
 		for {
 			select {
 			case <-tick.C:
-				var text strings.Builder
-				text.WriteString(what)
+				text := what
 				for _, d := range details {
-					text.WriteString(", " + d.String())
+					text += ", " + d.String()
 				}
-				s.show("%s, %v", text.String(), s.elapsed().Round(time.Second))
+				s.show("%s, %v", text, s.elapsed().Round(time.Second))
 			case <-stop:
 				s.clear()
 				return

@@ -119,7 +119,6 @@ func (l *Log) removeSegments() {
 	}
 	next := segment{superseded: true} // the oldest live segment after index i
 	for i, s := range slices.Backward(l.segments) {
-
 		if !next.superseded && l.durable.mark >= next.first && (s.superseded || next.first <= l.durable.dropped) {
 			if err := l.env.Disk().Remove(s.file); err != nil {
 				l.fail(err)

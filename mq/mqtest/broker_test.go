@@ -41,8 +41,8 @@ func outcome(t *testing.T, test func(t testing.TB)) (printed string) {
 		var done sync.WaitGroup
 		done.Go(func() { test(u) })
 		done.Wait()
-		for _, v := range slices.Backward(u.cleanups) {
-			v()
+		for _, cleanup := range slices.Backward(u.cleanups) {
+			cleanup()
 		}
 		printed = u.output.String()
 	})

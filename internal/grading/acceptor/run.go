@@ -3,7 +3,6 @@ package acceptor
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"quorumlab/internal/grading"
@@ -37,12 +36,11 @@ type reply struct {
 }
 
 func (s step) describe(f faults) string {
-	var text strings.Builder
-	text.WriteString(s.event.describe(f))
+	text := s.event.describe(f)
 	for _, r := range s.sent {
-		text.WriteString(fmt.Sprintf("; it sends %s to S%d", describeReply(r.message), r.to))
+		text += fmt.Sprintf("; it sends %s to S%d", describeReply(r.message), r.to)
 	}
-	return text.String()
+	return text
 }
 
 // run applies the events, and then lets the acceptor finish its work.

@@ -83,15 +83,14 @@ func Program(solution string, functions ...string) (program string, names []stri
 		}
 		b.WriteString(s.between(written, f.Pos()))
 		written = f.End()
-		var dispatch strings.Builder
-		dispatch.WriteString("switch mutant {\n")
+		dispatch := "switch mutant {\n"
 		for _, one := range e.edits {
 			names = append(names, unique(names, f.Name.Name+": "+one.name))
 			suffix := fmt.Sprint("Mutant", len(names))
-			dispatch.WriteString(fmt.Sprintf("case %d:\n%s\n", len(names), forward(f, suffix)))
+			dispatch += fmt.Sprintf("case %d:\n%s\n", len(names), forward(f, suffix))
 			b.WriteString(s.function(f, one, edit{from: f.Name.End(), to: f.Name.End(), code: suffix}))
 		}
-		b.WriteString(s.function(f, after(f.Body, dispatch.String()+"}\n")))
+		b.WriteString(s.function(f, after(f.Body, dispatch+"}\n")))
 	}
 	return b.String() + s.between(written, file.FileEnd) + helpers, names, nil
 }

@@ -3,7 +3,6 @@ package paxos
 import (
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"quorumlab/docs/exercises/paxos/paper"
@@ -86,11 +85,10 @@ func promises() func(from, to string, m node.Message) string {
 		if !ok {
 			return ""
 		}
-		var text strings.Builder
-		text.WriteString(fmt.Sprintf("%s promises %s not to accept any ballot below %d", from, to, p.Ballot))
+		text := fmt.Sprintf("%s promises %s not to accept any ballot below %d", from, to, p.Ballot)
 		for _, a := range p.Accepted {
-			text.WriteString(fmt.Sprintf(", and reports accepting %s with ballot %d in instance %d", cluster.TextOf(node.LogEntry{Text: string(a.Value.Command)}), a.Ballot, a.Instance))
+			text += fmt.Sprintf(", and reports accepting %s with ballot %d in instance %d", cluster.TextOf(node.LogEntry{Text: string(a.Value.Command)}), a.Ballot, a.Instance)
 		}
-		return text.String()
+		return text
 	}
 }

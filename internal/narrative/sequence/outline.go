@@ -386,18 +386,17 @@ func (o *outline) fold() {
 
 // patternOf returns a string that is the same for columns that differ only in values and numbers.
 func (o *outline) patternOf(c *Column) string {
-	var pattern strings.Builder
-	pattern.WriteString(fmt.Sprint(c.Kind))
+	pattern := fmt.Sprint(c.Kind)
 	for _, line := range slices.Concat(c.Top, c.Bottom) {
-		pattern.WriteString(" " + line.Bold)
+		pattern += " " + line.Bold
 	}
 	for _, a := range slices.Concat(c.Requests, c.Responses) {
-		pattern.WriteString(fmt.Sprint(" ", a.From, a.To, a.Label.Name, a.Lost, a.Received == nil))
+		pattern += fmt.Sprint(" ", a.From, a.To, a.Label.Name, a.Lost, a.Received == nil)
 	}
 	for _, point := range o.points[c] {
-		pattern.WriteString(fmt.Sprint(" ", point.Machine, point.Mark, point.After))
+		pattern += fmt.Sprint(" ", point.Machine, point.Mark, point.After)
 	}
-	return pattern.String()
+	return pattern
 }
 
 // foldedColumn returns the break that replaces count repetitions, and names the values in them.

@@ -103,12 +103,11 @@ func parse(a sim.Traits, verbs []*Verb) (*Verb, []string, error) {
 	if i < 0 {
 		var forms []string
 		for _, v := range verbs {
-			var form strings.Builder
-			form.WriteString(v.Name)
+			form := v.Name
 			for _, f := range v.Fields {
-				form.WriteString("+" + f.Value)
+				form += "+" + f.Value
 			}
-			forms = append(forms, form.String())
+			forms = append(forms, form)
 		}
 		return nil, nil, fmt.Errorf("do: %s does not support %.40q; want an action such as %s", a.Doer, a.Does, strings.Join(forms, " or "))
 	}

@@ -60,9 +60,9 @@ func Problems(svg []byte) (problems []string, err error) {
 // leavesBox reports whether the label l extends beyond the topmost opaque rectangle behind it, or
 // is covered by a rectangle that is drawn later.
 func (f *figure) leavesBox(l label) bool {
-	for i, v := range slices.Backward(f.boxes) {
-		if v.overlaps(l.box) {
-			return i >= l.boxesBefore || !v.contains(l.box)
+	for i, b := range slices.Backward(f.boxes) {
+		if b.overlaps(l.box) {
+			return i >= l.boxesBefore || !b.contains(l.box)
 		}
 	}
 	return false

@@ -257,17 +257,16 @@ func difference(a, b *outcome) string {
 	if b.cause.verdict == VerdictUnknown || a.fingerprint == b.fingerprint && a.cause == b.cause && a.text == b.text {
 		return ""
 	}
-	var text strings.Builder
-	text.WriteString(fmt.Sprintf("two runs of seed %d differ", a.seed))
+	text := fmt.Sprintf("two runs of seed %d differ", a.seed)
 	lines, others := strings.Split(a.text, "\n"), strings.Split(b.text, "\n")
 	for i := range min(len(lines), len(others)) {
 		if lines[i] != others[i] {
 			one, other := fromDifference(lines[i], others[i])
-			text.WriteString(fmt.Sprintf(": one printed %.100q, and the other printed %.100q", one, other))
+			text += fmt.Sprintf(": one printed %.100q, and the other printed %.100q", one, other)
 			break
 		}
 	}
-	return text.String() + ". The test depends on something that the seed does not control, such as a file that it modifies, or a memory address that it or a library uses as a number"
+	return text + ". The test depends on something that the seed does not control, such as a file that it modifies, or a memory address that it or a library uses as a number"
 }
 
 // fromDifference trims the long common prefix of two lines, so that their first difference appears

@@ -102,10 +102,9 @@ func describeField(field any) string {
 }
 
 func describeBatches(all []byte) string {
-	var text strings.Builder
-	text.WriteString(fmt.Sprint(len(all), " bytes"))
+	text := fmt.Sprint(len(all), " bytes")
 	for b := range topics.Batches(all) {
-		text.WriteString(fmt.Sprintf(", %d records at %d of %v from sequence %d", b.Count(), b.Offset(), b.Producer(), sequence(b)))
+		text += fmt.Sprintf(", %d records at %d of %v from sequence %d", b.Count(), b.Offset(), b.Producer(), sequence(b))
 	}
-	return text.String()
+	return text
 }
