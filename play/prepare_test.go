@@ -41,7 +41,7 @@ func compareContinuedRuns(t *testing.T, runs int) {
 		}
 		for range 1 + number%3 {
 			before := call[recording.Recording](t, &e, "run", map[string]any{"link": link, "soon": true})
-			at := time.Duration(draw.Int64N(int64(before.Length)))
+			at := draw.N(before.Length)
 			for call[workProgress](t, &e, "work", map[string]any{"link": link, "at": at}).More {
 			}
 			q := request{Kind: actions[draw.IntN(len(actions))].Kind, Server: draw.IntN(3), Peer: 3, OneWay: number%2 == 0}

@@ -27,7 +27,7 @@ func ofRuns(readings ...reading) distribution {
 func crashAround(at, duration time.Duration) lab.Scenario {
 	return lab.Scenario{Servers: 3, Duration: duration, Clients: []lab.Load{{Rate: 100}},
 		Faults: func(r *rand.Rand, _ int) sim.Schedule {
-			start := at + time.Duration(r.Int64N(int64(500*ms)))
+			start := at + r.N(500*ms)
 			return sim.Schedule{sim.Crash{Span: sim.Between(start, 0), Target: sim.Leader}}
 		},
 	}

@@ -94,7 +94,7 @@ func TestTimelineMatchesIndependentCalculation(t *testing.T) {
 func TestShortOutageDropsThroughputToZero(t *testing.T) {
 	pauseAfter := func(s *lab.Scenario, at time.Duration) {
 		s.Faults = func(r *rand.Rand, _ int) sim.Schedule {
-			start := at + time.Duration(r.Int64N(int64(500*ms)))
+			start := at + r.N(500*ms)
 			return sim.Schedule{sim.Pause{Span: sim.Between(start, start+40*ms), Target: sim.Leader}}
 		}
 	}
@@ -115,8 +115,8 @@ func TestShortOutageDropsThroughputToZero(t *testing.T) {
 func TestTimelineWithMultipleFaults(t *testing.T) {
 	s := lab.Scenario{Duration: 4 * time.Second, Clients: []lab.Load{{Sessions: 1}}}
 	s.Faults = func(r *rand.Rand, _ int) sim.Schedule {
-		first := 700*ms + time.Duration(r.Int64N(int64(200*ms)))
-		last := 2500*ms + time.Duration(r.Int64N(int64(700*ms)))
+		first := 700*ms + r.N(200*ms)
+		last := 2500*ms + r.N(700*ms)
 		return sim.Schedule{
 			sim.Pause{Span: sim.Between(last, last+130*ms), Target: sim.All},
 			sim.Pause{Span: sim.Between(first, first+60*ms), Target: sim.All},
