@@ -164,6 +164,8 @@ func (c *panel) textOf(b stackedBar) string {
 	switch {
 	case math.IsNaN(b.total) && b.isOverloaded:
 		text = "overloaded"
+	case math.IsNaN(b.total) && b.label != "":
+		return b.label
 	case math.IsNaN(b.total):
 		text = "no valid result"
 	case b.isLowerBound():

@@ -51,6 +51,14 @@ func TestRunsShowNoEvidenceOfUnrelatedCauses(t *testing.T) {
 	}
 }
 
+// The old leader crashes during a transfer. Rejecting requests cannot prolong the time without a leader.
+func TestLeaderlessTimeIsNotBlamedOnRejectedRequests(t *testing.T) {
+	const line = "steady servers=3 leader=S1 latency=10ms rate=20 duration=2500ms faults=transfer,at=1s,target=S2;crash,start=1015ms,target=S1"
+	table := whyStudy(t, line, 20, Leaderless)
+	require.NotEmpty(t, table.findings())
+	assert.NotContains(t, table.Summary(), displayName(transfers.cause))
+}
+
 // Raft is slower here because its removed leader does not transfer leadership. None of its elections fails.
 func TestSlowLeaderRemovalIsNotAttributedToKnownCause(t *testing.T) {
 	testflags.OnlySlow(t)

@@ -5,6 +5,7 @@ package study
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -70,9 +71,23 @@ func isBandwidthLimit(f sim.Fault) bool { return f.Kind() == sim.Bandwidth{}.Kin
 func unsizedError(protocol, why string, unsized watch.Unsized) error {
 	var types []string
 	for t := range unsized {
+		if isBuiltInType(t) {
+			return names.Errorf("protocol", "the study %s, but %s sends built-in messages of unknown size; use a study in which sizes do not matter",
+				why, protocol)
+		}
 		types = append(types, fmt.Sprint(t))
 	}
 	slices.Sort(types)
 	return names.Errorf("protocol", "the study %s, but %s sends messages of unknown size; add the method Size() int to %s, or use a study in which sizes do not matter",
 		why, protocol, names.Join(types, "and"))
+}
+
+// isBuiltInType reports whether users cannot add a method to t. They can copy and edit our examples and
+// exercises.
+func isBuiltInType(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	path, isOurs := strings.CutPrefix(t.PkgPath(), "quorumlab/")
+	return isOurs && !strings.HasPrefix(path, "examples/") && !strings.HasPrefix(path, "docs/")
 }

@@ -2,6 +2,7 @@ package study
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -51,6 +52,22 @@ func TestStudyThatNeedsSizesRejectsUnsizedMessages(t *testing.T) {
 			require.ErrorContains(t, err, "the study "+c.why+", but Textbook Raft sends messages of unknown size")
 			assert.Regexp(t, `add the method Size\(\) int to .*textbookraft\.AppendEntries`, err.Error())
 		})
+	}
+}
+
+func TestErrorForBuiltInMessagesAsksForNoMethod(t *testing.T) {
+	for _, name := range []string{"insync-simple", "mqtt", "synod"} {
+		_, err := Run(t.Context(), Study{Scenario: scenario(t, name, "faults=bandwidth,start=0s,bytesPerSecond=1000000"), Seeds: 3}, 1, nil)
+		require.ErrorContains(t, err, "sends built-in messages of unknown size", name)
+		assert.NotContains(t, err.Error(), "add the method", name)
+	}
+}
+
+func TestBandwidthAdviceMentionsSizes(t *testing.T) {
+	for _, p := range []lab.Protocol{lab.Raft, textbookraft.Protocol} {
+		s := onOneProtocol(t, "steady servers=3 clients=1 duration=600ms value-size=1000", Mean)
+		s.Protocols = []lab.Protocol{p}
+		assert.Equal(t, p.Family != lab.Raft.Family, strings.Contains(measured(t, s).Summary(), "Size()"), p.Family)
 	}
 }
 

@@ -2,6 +2,7 @@ package figure
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strings"
 
@@ -51,6 +52,11 @@ func barChart(p study.Panel) plots.Chart {
 			return slices.ContainsFunc(c.Points, func(p study.Point) bool { return p.X == x && !p.AtLeast })
 		})
 		curve.Parts = partsOf(c)
+		for _, point := range c.Points {
+			if math.IsNaN(float64(point.Y)) && point.Text != "" { // the table's reason why there is no value
+				curve.Labels = append(curve.Labels, plots.Label{X: point.X, Y: math.NaN(), Text: point.Text})
+			}
+		}
 		chart.Curves = append(chart.Curves, curve)
 	}
 	return chart

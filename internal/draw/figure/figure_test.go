@@ -36,6 +36,21 @@ func TestUnstablePercentileIsFlaggedAndHasNoErrorBar(t *testing.T) {
 	assert.True(t, math.IsNaN(band[1].Low) && math.IsNaN(band[1].High), band[1])
 }
 
+func TestMissingBarShowsTheTablesReason(t *testing.T) {
+	s, err := lab.ByName("steady")
+	require.NoError(t, err)
+	s, err = s.With("servers=3", "clients=1", "duration=1500ms")
+	require.NoError(t, err)
+	table, err := study.Run(t.Context(), study.Study{
+		Scenario: s, Vary: study.Vary("faults", "none", "crash,start=600ms,end=800ms,target=follower"), Measure: []study.Measure{study.CatchUp}, Seeds: 3,
+	}, 0, nil)
+	require.NoError(t, err)
+	var svg strings.Builder
+	require.NoError(t, Draw(table, "").WriteSVG(&svg))
+	assert.Contains(t, svg.String(), ">no server returned<")
+	assert.NotContains(t, svg.String(), "no valid result")
+}
+
 func TestQuotedMetricMovesToFirstPageInOrder(t *testing.T) {
 	var s study.Slide
 	for _, metric := range []string{"a", "b", "c", "d"} {

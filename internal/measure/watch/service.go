@@ -19,6 +19,8 @@ type Service struct {
 	NoLeaderReached, NoServerReached []served.Span
 	// Detours has the meaning of served.Run.Detours. It covers only the clients that send an rsm.Request.
 	Detours map[served.RequestID]time.Duration
+	// Reads is the set of read-only requests.
+	Reads map[served.RequestID]bool
 
 	cluster  *Leadership
 	leader   node.ID // the working leader, or zero
@@ -49,6 +51,7 @@ const maxLosses = 2
 func (l *Leadership) ObserveService(isQueue bool) *Service {
 	l.service = &Service{
 		Detours:  make(map[served.RequestID]time.Duration),
+		Reads:    make(map[served.RequestID]bool),
 		cluster:  l,
 		isQueue:  isQueue,
 		cut:      make(map[[2]node.ID]bool),
@@ -93,6 +96,9 @@ func (s *Service) noteAttempt(sent rsm.Request, e *sim.Event) {
 	if !isRetry {
 		client := int(e.Machine-workload.ClientID(1)) + 1
 		*r = request{id: served.RequestID{Client: client, Start: e.At}, sequence: sent.Sequence}
+		if sent.ReadOnly {
+			s.Reads[r.id] = true
+		}
 	}
 	if r.server != 0 && s.isWrongServer(r.server, e.Machine) { // a fault began while the request was in flight
 		r.server = 0

@@ -2,8 +2,13 @@ package known
 
 import (
 	"fmt"
+	"math"
+	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
+
+	"quorumlab/examples/textbookraft"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
 	"quorumlab/scenarios/comparison"
@@ -39,6 +44,81 @@ func TestAvailabilityWhileDisksAreStuck(t *testing.T) {
 	}
 }
 
+// diskCase is a combination of a slow-disk fault, a protocol and a workload.
+type diskCase struct {
+	start, end    float64 // the end of a permanent fault is infinite
+	sync          float64
+	target, reads string
+	protocol      lab.Protocol
+	rate          float64
+}
+
+// cross returns a copy of each case for each of the values.
+func cross[T any](cases []diskCase, set func(*diskCase, T), values ...T) (all []diskCase) {
+	for _, c := range cases {
+		for _, v := range values {
+			set(&c, v)
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+func diskCases() []diskCase {
+	all := cross([]diskCase{{}}, func(c *diskCase, v float64) { c.start = v }, 0.6, 2)
+	all = cross(all, func(c *diskCase, length float64) { c.end = c.start + length }, 0.7, 1.5, math.Inf(1))
+	all = cross(all, func(c *diskCase, v float64) { c.sync = v }, 0.06, 0.2, 0.5, 3)
+	all = cross(all, func(c *diskCase, v string) { c.target = v }, "all", "followers", "follower")
+	all = cross(all, func(c *diskCase, v string) { c.reads = v }, "log", "quorum", "lease", "local")
+	all = cross(all, func(c *diskCase, v lab.Protocol) { c.protocol = v }, lab.Raft, lab.Paxos, textbookraft.Protocol)
+	all = cross(all, func(c *diskCase, v float64) { c.rate = v }, 0.5, 2, 20)
+	return slices.DeleteFunc(all, func(c diskCase) bool {
+		return c.protocol.Family == textbookraft.Protocol.Family && c.reads != "log" // it has no other read method
+	})
+}
+
+// The expected downtime depends on neither the read method, the protocol nor the request rate.
+func TestAvailabilityInCombinationsOfSlowDisks(t *testing.T) {
+	const length = 4.0
+	stride := testflags.Amount(23, 5) // shares no factor with the number of values in any dimension
+	for i, c := range diskCases() {
+		if i%stride != 0 {
+			continue
+		}
+		end := min(c.end, length)
+		faults := fmt.Sprintf("slow-disk,start=%v,target=%s,perSync=%v", duration(c.start), c.target, duration(c.sync))
+		if end < length {
+			faults += fmt.Sprint(",end=", duration(end))
+		}
+		s := store(c.rate).on(c.protocol).lasting(length).with("read-share=0.5 reads=%s faults=%s", c.reads, faults)
+		s.base.AllowNoEvidence = true
+		measure := func(s setup) result { return study(t, s, comparison.Study{Seeds: 6}, comparison.Availability) }
+		if c.sync < 0.1 || c.target == "follower" {
+			measure(s).exactly(comparison.Availability, 100, 100)
+			continue
+		}
+		maxDowntime := min(end+maxElection+retry, length) - c.start
+		measure(s).exactly(comparison.Availability, max(0, 100*(1-maxDowntime/(length-maxElection))), 100*(1-(end-c.start)/length))
+		measure(s.with("measure-during=faults")).exactly(comparison.Availability, 0, 0)
+	}
+}
+
+// A custom protocol's rare fast sync does not show that it bypasses its disks.
+func TestStuckDisksWithVaryingSyncTimes(t *testing.T) {
+	for _, p := range []lab.Protocol{lab.Raft, textbookraft.Protocol} {
+		s := store(50).on(p).lasting(onset + span).withFault("slow-disk,target=all,factor=150").with("sync=lognormal(1ms,1) measure-during=faults")
+		study(t, s, comparison.Study{Seeds: 4}, comparison.Availability).exactly(comparison.Availability, 0, 0)
+	}
+}
+
+// Only response gaps reveal this outage. Nearly every request is slow, but that latency must not excuse the
+// gaps, which are too sparse to measure.
+func TestFaultDoesNotRaiseItsOwnThreshold(t *testing.T) {
+	s := store(2).lasting(4).with("faults=%s", fault("slow-network,target=all,latency=150ms", 0.5, 0))
+	got := study(t, s, comparison.Study{Seeds: 20}, comparison.Availability).at(comparison.Availability)
+	assert.Equal(t, "not enough data", got.String())
+}
+
 func TestOutageOfStuckDisks(t *testing.T) {
 	eachLoad(t, 100, func(t *testing.T, l load) {
 		for _, p := range lab.Protocols() {
@@ -57,8 +137,9 @@ func TestComponentsOfStuckDisks(t *testing.T) {
 
 // Lease reads need no disk, and the leader keeps its lease as long as nothing is written.
 func TestStuckDisksThatNoRequestNeeds(t *testing.T) {
-	testflags.OnlySlow(t)
-	s := store(20).withFault(stuckDisks).with("reads=lease read-share=1")
-	s.base.AllowNoEvidence = true
-	study(t, s, comparison.Study{Seeds: 3}, comparison.Availability).exactly(comparison.Availability, 100, 100)
+	for _, rate := range []float64{0.5, 20} {
+		s := store(rate).withFault(stuckDisks).with("reads=lease read-share=1")
+		s.base.AllowNoEvidence = true
+		study(t, s, comparison.Study{Seeds: 6}, comparison.Availability).exactly(comparison.Availability, 100, 100)
+	}
 }
