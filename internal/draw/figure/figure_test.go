@@ -45,8 +45,8 @@ func TestMissingBarShowsTheTablesReason(t *testing.T) {
 		Scenario: s, Vary: study.Vary("faults", "none", "crash,start=600ms,end=800ms,target=follower"), Measure: []study.Measure{study.CatchUp}, Seeds: 3,
 	}, 0, nil)
 	require.NoError(t, err)
-	var svg strings.Builder
-	require.NoError(t, Draw(table, "").WriteSVG(&svg))
+	svg, err := Draw(table, "").SVG()
+	require.NoError(t, err)
 	assert.Contains(t, svg.String(), ">no server returned<")
 	assert.NotContains(t, svg.String(), "no valid result")
 }

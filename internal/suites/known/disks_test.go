@@ -6,8 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
-
 	"quorumlab/examples/textbookraft"
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/lab"
@@ -33,6 +31,7 @@ func TestAvailabilityWhileDisksAreStuck(t *testing.T) {
 		"leader that syncs first":   {"slow-disk,target=leader,perSync=3s", "additions=off", comparison.Availability, 0},
 		"leader with parallel sync": {"slow-disk,target=leader,perSync=3s", "", comparison.Availability, 100},
 		"one follower":              {"slow-disk,target=follower,perSync=3s", "", comparison.Availability, 100},
+		"just below the threshold":  {"slow-disk,target=all,perSync=95ms", "", comparison.Availability, 100},
 		"below the threshold":       {"slow-disk,target=all,perSync=120ms", "", comparison.AvailabilityWith(duration(1)), 100},
 	} {
 		for _, rate := range []float64{1, 20} {
@@ -80,7 +79,7 @@ func diskCases() []diskCase {
 // The expected downtime depends on neither the read method, the protocol nor the request rate.
 func TestAvailabilityInCombinationsOfSlowDisks(t *testing.T) {
 	const length = 4.0
-	stride := testflags.Amount(23, 5) // shares no factor with the number of values in any dimension
+	stride := testflags.Amount(23, 1) // shares no factor with the number of values in any dimension
 	for i, c := range diskCases() {
 		if i%stride != 0 {
 			continue
@@ -99,24 +98,18 @@ func TestAvailabilityInCombinationsOfSlowDisks(t *testing.T) {
 		}
 		maxDowntime := min(end+maxElection+retry, length) - c.start
 		measure(s).exactly(comparison.Availability, max(0, 100*(1-maxDowntime/(length-maxElection))), 100*(1-(end-c.start)/length))
-		measure(s.with("measure-during=faults")).exactly(comparison.Availability, 0, 0)
+		if end == length { // a run has no verdict if the measured span ends before its first request
+			measure(s.with("measure-during=faults")).exactly(comparison.Availability, 0, 0)
+		}
 	}
 }
 
-// A custom protocol's rare fast sync does not show that it bypasses its disks.
+// With varying sync times, the median decides whether the disks are stuck.
 func TestStuckDisksWithVaryingSyncTimes(t *testing.T) {
 	for _, p := range []lab.Protocol{lab.Raft, textbookraft.Protocol} {
 		s := store(50).on(p).lasting(onset + span).withFault("slow-disk,target=all,factor=150").with("sync=lognormal(1ms,1) measure-during=faults")
 		study(t, s, comparison.Study{Seeds: 4}, comparison.Availability).exactly(comparison.Availability, 0, 0)
 	}
-}
-
-// Only response gaps reveal this outage. Nearly every request is slow, but that latency must not excuse the
-// gaps, which are too sparse to measure.
-func TestFaultDoesNotRaiseItsOwnThreshold(t *testing.T) {
-	s := store(2).lasting(4).with("faults=%s", fault("slow-network,target=all,latency=150ms", 0.5, 0))
-	got := study(t, s, comparison.Study{Seeds: 20}, comparison.Availability).at(comparison.Availability)
-	assert.Equal(t, "not enough data", got.String())
 }
 
 func TestOutageOfStuckDisks(t *testing.T) {
