@@ -47,8 +47,8 @@ func TestMissingBarShowsTheTablesReason(t *testing.T) {
 	require.NoError(t, err)
 	svg, err := Draw(table, "").SVG()
 	require.NoError(t, err)
-	assert.Contains(t, svg.String(), ">no server returned<")
-	assert.NotContains(t, svg.String(), "no valid result")
+	assert.Contains(t, string(svg), ">no server returned<")
+	assert.NotContains(t, string(svg), "no valid result")
 }
 
 func TestQuotedMetricMovesToFirstPageInOrder(t *testing.T) {
