@@ -55,8 +55,7 @@ func TestRunsShowNoEvidenceOfUnrelatedCauses(t *testing.T) {
 func TestLeaderlessTimeIsNotBlamedOnRejectedRequests(t *testing.T) {
 	const line = "steady servers=3 leader=S1 latency=10ms rate=20 duration=2500ms faults=transfer,at=1s,target=S2;crash,start=1015ms,target=S1"
 	table := whyStudy(t, line, 20, Leaderless)
-	require.NotEmpty(t, table.findings())
-	assert.NotContains(t, table.Summary(), displayName(transfers.cause))
+	assert.NotContains(t, printedExplanations(t, table)[0], "accepts no requests")
 }
 
 // Raft is slower here because its removed leader does not transfer leadership. None of its elections fails.
