@@ -79,3 +79,19 @@ func TestClusterNameComesFromOneSource(t *testing.T) {
 		require.Equal(t, first[:8], string(l.server.incoming.List().Whole()))
 	}
 }
+
+// A new server also requests chunks from the leader, whose chunks may end at other offsets.
+func TestOverlappingChunkFromSecondSourcePromptsNoRequest(t *testing.T) {
+	l := boot(t, 1, 3)
+	receive := func(from node.ID, offset int, data string) {
+		l.receive(from, SnapshotChunk{At: 20, Offset: offset, Data: []byte(data), Total: 100})
+		require.Equal(t, offset+len(data), l.server.incoming.Len())
+	}
+	receive(2, 0, "\x03one")
+	receive(2, 4, "ab")
+	receive(3, 4, "abcd")
+	require.Equal(t, node.ID(2), l.server.asked)
+	receive(2, 6, "cdef")
+	receive(3, 10, "g")
+	require.Equal(t, node.ID(3), l.server.asked, "a source whose chunk arrives first takes over")
+}
