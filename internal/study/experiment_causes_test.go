@@ -54,8 +54,8 @@ func TestRunsShowNoEvidenceOfUnrelatedCauses(t *testing.T) {
 // The old leader crashes during a transfer. Rejecting requests cannot prolong the time without a leader.
 func TestLeaderlessTimeIsNotBlamedOnRejectedRequests(t *testing.T) {
 	const line = "steady servers=3 leader=S1 latency=10ms rate=20 duration=2500ms faults=transfer,at=1s,target=S2;crash,start=1015ms,target=S1"
-	table := whyStudy(t, line, 20, Leaderless)
-	assert.NotContains(t, printedExplanations(t, table)[0], "accepts no requests")
+	table := measured(t, Study{Scenario: mustShorten(t, line), Measure: []Measure{Leaderless}, Seeds: 20, Why: true})
+	assert.Contains(t, printedExplanations(t, table)[0], "No known cause explains the difference")
 }
 
 // Raft is slower here because its removed leader does not transfer leadership. None of its elections fails.
