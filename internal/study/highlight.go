@@ -3,7 +3,6 @@ package study
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -34,20 +33,16 @@ type Bar struct {
 
 // Cause is a rule that explains a difference between Raft and Paxos.
 type Cause struct {
-	// Rule is the same for all the effects of one rule, whichever protocol they harm.
-	Rule string
+	// Name is the same for all the effects of one rule, whichever protocol they harm. It is a noun
+	// phrase if there is an Explanation.
+	Name string
 	// Explanation describes the rule and cites its source. It is empty unless a paper describes the rule.
 	Explanation string
-	// Replicated indicates that other implementations reproduce the effect.
+	// Replicated indicates that other implementations of both protocols reproduce the effect.
 	Replicated bool
-	// Control describes the experiment that confirmed the cause, such as "with one candidate at a
-	// time", and Rerun is the result that the experiment changed most.
-	Control string
-	Rerun   Bar
+	// Proof is a sentence that states the result of the control experiment.
+	Proof string
 }
-
-// String returns the rule, with a qualification unless its effect is replicated.
-func (c Cause) String() string { return qualifiedCause(c.Rule, c.Replicated) }
 
 // Highlights returns the rows that summarise a study of two protocols without favouring either. These
 // are each metric's largest difference in each direction, followed by an inconclusive row and an
@@ -144,30 +139,43 @@ func (t *Table) highlightDifference(f *finding) Highlight {
 		h.Sentence = values + "," + unattributed + "."
 		return h
 	}
-	changed := slices.MaxFunc(f.explained.inOrder(), func(a, b controlled) int {
-		return cmp.Compare(math.Abs(a.shift()), math.Abs(b.shift()))
-	})
-	h.Cause = causeOf(changed.experiment)
-	h.Cause.Rerun = t.newBar(changed.original, changed.estimate)
-	h.Sentence = values + because(changed.experiment) + h.Cause.String() + "."
+	e := f.explained.subject.experiment
+	h.Cause = causeOf(e)
+	h.Cause.Proof = t.proof(*f.explained)
+	h.Sentence = values + because(e) + qualifiedCause(cmp.Or(displayNames[e.cause], e.cause), h.Cause.Replicated) + "."
 	return h
 }
 
-// ruleExplanations describes the rules that come from the papers, by cause.
-var ruleExplanations = map[string]string{
-	splitVotes.cause: "Two Raft candidates can share a term, so that both lose and must wait for another timeout. " +
-		"In Paxos, the higher ballot wins (Howard and Mortier 2020, §4).",
-	whoCanLead.cause: "Under this election restriction, Raft may have no eligible server that can reach a majority. " +
-		"Paxos can also elect a server that is behind, which must first receive the missing commands (Howard and Mortier 2020, §3.3).",
-	transfers.cause: "The leader waits until its successor is up to date (Ongaro 2014, §3.10). " +
-		"The Paxos papers have no transfers, and in our design the leader continues to serve.",
+var electionRestriction = Cause{
+	Name: "Raft's election restriction",
+	Explanation: "Raft elects only an up-to-date server, so its elections are simpler and carry no log entries, " +
+		"but the cluster has no leader while no such server can reach a majority. " +
+		"Paxos can elect any server, but that server must receive the missing commands before it can lead (Howard and Mortier 2020, §3.3).",
+}
+
+// describedCauses describes the rules that come from the papers, by cause.
+var describedCauses = map[string]Cause{
+	splitVotes.cause: {
+		Name: "split votes",
+		Explanation: "Two Raft candidates can share a term, so that both lose and must wait for another timeout. " +
+			"In Paxos, the higher ballot wins, although candidates can preempt each other repeatedly (Howard and Mortier 2020, §4).",
+	},
+	whoCanLead.cause:      electionRestriction,
+	outdatedLeaders.cause: electionRestriction,
+	transfers.cause: {
+		Name: "our design of Paxos transfers",
+		Explanation: "A Raft leader stops accepting requests until its successor is up to date (Ongaro 2014, §3.10). " +
+			"The Paxos papers have no leadership transfers, and in our design the leader continues to serve.",
+	},
 }
 
 func causeOf(e experiment) *Cause {
-	rule := e.cause
-	if rule == outdatedLeaders.cause { // the election restriction, as seen from Paxos
-		rule = whoCanLead.cause
+	cause, isDescribed := describedCauses[e.cause]
+	if !isDescribed {
+		cause.Name = cmp.Or(displayNames[e.cause], e.cause)
 	}
 	isReplicated := slices.ContainsFunc(commonCauses, func(c knownCause) bool { return c.cause == e.cause && c.replicated })
-	return &Cause{Rule: cmp.Or(displayNames[rule], rule), Explanation: ruleExplanations[rule], Replicated: isReplicated, Control: e.controlText()}
+	// Other Raft implementations reproduce the cost of a transfer, but no other Paxos has transfers.
+	cause.Replicated = isReplicated && e.cause != transfers.cause
+	return &cause
 }

@@ -35,9 +35,12 @@ func TestSentenceMentionsOppositeResult(t *testing.T) {
 	assert.Regexp(t, `^The number of new leaders is \d+ for Paxos .*, but Paxos's availability is better\.$`, table.Sentence())
 	assert.Contains(t, table.Slide().Subtitle, "but Paxos's availability is better")
 
-	first := table.Highlights()[0]
-	require.NotNil(t, first.Cause)
-	assert.Equal(t, whoCanLead.cause, first.Cause.Rule, "both effects of the election restriction must have the same rule")
-	assert.Equal(t, 1, first.Cause.Rerun.Protocol, "the experiment changes Paxos")
-	assert.Less(t, first.Cause.Rerun.Value, first.Bars[1].Value/2)
+	highlights := table.Highlights()
+	require.NotNil(t, highlights[0].Cause)
+	assert.Equal(t, "Raft's election restriction", highlights[0].Cause.Name)
+	assert.False(t, highlights[0].Cause.Replicated)
+	assert.Regexp(t, `^With only up-to-date leaders in Paxos too, .*: [\d.]+ and [\d.]+\.$`, highlights[0].Cause.Proof)
+	const cause = "because Raft elects only an up-to-date server (measured in these implementations)"
+	assert.Contains(t, highlights[0].Sentence, cause)
+	assert.Contains(t, table.Sentence(), cause, "the highlight and the study must state the same cause")
 }

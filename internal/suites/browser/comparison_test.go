@@ -64,11 +64,14 @@ func TestComparison(t *testing.T) {
 		}
 	})
 
-	// The first screen shows where the protocols differ, and then where they are equivalent.
+	// The first screen shows the results with a stable leader, and then those for leader changes.
 	do(t, ctx, chromedp.EmulateViewport(1280, 720), chromedp.Navigate("file://"+path))
 	visible := ask[[]string](t, ctx, `[...document.querySelectorAll("h2.group, .card")].filter(e => e.getBoundingClientRect().bottom < 720).map(e => e.hash ?? e.firstChild.data.trim())`)
-	if want := []string{"Where they differ", "#partitions", "Where they are equivalent", "#cost"}; !slices.Equal(visible, want) {
+	if want := []string{"With a stable leader", "#cost", "When the leader changes", "#partitions"}; !slices.Equal(visible, want) {
 		t.Errorf("the first screen shows %q; want %q", visible, want)
+	}
+	if !ask[bool](t, ctx, `document.querySelector("#partitions").offsetTop < document.querySelector("#runs").offsetTop`) {
+		t.Error("the scenarios separate the cards from their measurements")
 	}
 	shootWhole(t, ctx, "compare-first", "body")
 	if ask[int](t, ctx, `document.querySelectorAll("iframe").length`) > 0 {
