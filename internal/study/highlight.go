@@ -97,11 +97,14 @@ func (t *Table) newHighlight(row Row) Highlight {
 	return h
 }
 
-// highlightNoun is like nounOfEstimate, but never calls a response gap an outage, because a highlight may
-// show the study's fault-free row.
+// highlightNoun is like nounOfEstimate, but uses the same names as the figures' axes. In particular, it
+// never calls a response gap an outage, because a highlight may show the study's fault-free row.
 func (t *Table) highlightNoun(m Measure) string {
-	if m.name == LongestGap.name {
+	switch m.name {
+	case LongestGap.name:
 		return t.labelOf(m)
+	case Elections.name:
+		return "number of " + t.metricName(m)
 	}
 	return t.nounOfEstimate(m)
 }
