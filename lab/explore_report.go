@@ -77,14 +77,15 @@ func (c *counterexample) result(command string) *Result {
 	r.Scenario.builtInTitle = r.Scenario.Title
 	r.plan = r.Scenario.draft(c.seed).plan
 	r.plan.wanted = c.scenario.wanted
-	w := c.replay(&outline{result: r})
+	o := &outline{result: r}
+	w := c.replay(o)
 	r.recordSubjectOf(c.Failure)
 	r.details.stack = stackOf(c.Failure)
 	r.servers.brokenRule = w.run.brokenRule()
 	// Every check except linearizability fails inside the handler call that violates it, which ends
 	// the run, so the failure was detected at its very end.
 	if r.Failure.Invariant != linearizable {
-		r.details.noticedAt = r.Length
+		r.details.noticedAt, r.details.noticedOn = r.Length, o.lastServer
 	}
 	r.Operations = w.operations()
 	if r.Failure.Invariant == linearizable {
@@ -107,6 +108,8 @@ type outline struct {
 	result  *Result
 	world   observed
 	leaders leaderLog
+
+	lastServer node.ID // that ran a handler; a client may still receive a response afterwards
 }
 
 func (o *outline) begin(w observed, _ func(node.ID) string) { o.world = w }
@@ -119,6 +122,10 @@ func (o *outline) afterCall(id node.ID, h node.Handler) {
 // Observe implements sim.Observer.
 func (o *outline) Observe(e *sim.Event) {
 	o.result.Length = e.At
+	isCall := slices.Contains([]sim.Kind{sim.Started, sim.Delivered, sim.Expired, sim.Synced}, e.Kind)
+	if isCall && int(e.Machine) <= o.result.Scenario.Servers {
+		o.lastServer = e.Machine
+	}
 	s := &o.result.Stats
 	switch e.Kind {
 	case sim.FaultBegan:

@@ -71,6 +71,14 @@ var sentenceClaims = map[string]func(c claim) bool{
 		return c.hasLinks(c.m[1], false, func(cut, listed int) bool { return cut == n*(n-1)-2*listed })
 	},
 	`All links between servers are restored`: func(c claim) bool { return c.hasLinks("", true, func(cut, _ int) bool { return cut == 0 }) },
+	`Some links are restored`: func(c claim) bool {
+		for i := 1; i < len(c.cuts); i++ {
+			if c.cuts[i].at == c.at && len(c.cuts[i].links) < len(c.cuts[i-1].links) {
+				return true
+			}
+		}
+		return false
+	},
 
 	`<machine>(?: has not heard from a leader for <time>, so it)? starts an election`: func(c claim) bool {
 		isReplication := func(e sim.Event) bool { return contentOf(e).Heartbeat || contentOf(e).Entries > 0 }
@@ -134,11 +142,13 @@ var sentenceClaims = map[string]func(c claim) bool{
 	},
 
 	`The value <entry> is in the logs? of (.*)`: func(c claim) bool {
-		index := number(regexp.MustCompile(`(?:marks|applies) \w+ (\d+)`).FindStringSubmatch(c.line)[1])
 		value, _, _ := strings.Cut(c.m[1], " (")
-		return eachMachine(c.m[2], func(name string) bool {
-			return c.is(c.at, name, func(s *witnessedCall) bool {
-				return index < s.status.First || s.log[index].Term != 0 && standsFor(value, entryDescriber(c.Result.plan.Workload)(s.log[index]))
+		return slices.ContainsFunc(compile(`(?:marks|applies) \w+ (\d+)`).FindAllStringSubmatch(c.line, -1), func(decided []string) bool {
+			index := number(decided[1])
+			return eachMachine(c.m[2], func(name string) bool {
+				return c.is(c.at, name, func(s *witnessedCall) bool {
+					return index < s.status.First || s.log[index].Term != 0 && standsFor(value, entryDescriber(c.Result.plan.Workload)(s.log[index]))
+				})
 			})
 		})
 	},
@@ -174,7 +184,7 @@ var sentenceClaims = map[string]func(c claim) bool{
 		return slices.ContainsFunc(c.Result.Faults, func(f sim.Fault) bool { return sim.TraitsOf(f).Affects == sim.PartClock })
 	},
 	`It needs (\d+) \w+, including its own`: func(c claim) bool { return int(number(c.m[1])) <= c.Result.plan.Servers+c.Result.plan.Spares },
-	`<machine> sent it<term>, but <machine> (?:is already|stays)<term>`: func(c claim) bool {
+	`<machine> sent it<term>, but <machine> (?:is already|stays|is a proposer)<term>`: func(c claim) bool {
 		inTerm := func(term string) func(*witnessedCall) bool {
 			return func(s *witnessedCall) bool { return narrator.TermOf(s.status) == term }
 		}

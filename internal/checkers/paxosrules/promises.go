@@ -128,7 +128,7 @@ func (c *Checker) checkCovered(s *step, sl *slot, e *entry) {
 	case sl.isDecided():
 		c.violate(PromiseCoversAccepted, advice{}, "%s has accepted %s in %s with %s, but has promised %s, so a lower ballot could replace that proposal", s.id, e.proposal, sl, e.ballot(), promised)
 	default: // the server may instead have been told wrongly that the value is chosen
-		c.violate(PromiseCoversAccepted, advice{}, "%s stores %s in %s with %s, although no majority has accepted that proposal and %s has promised %s", s.id, e.proposal, sl, e.ballot(), s.id, promised)
+		c.violate(PromiseCoversAccepted, advice{}, "%s stores %s in %s with %s, but has promised %s, so a lower ballot could replace that proposal", s.id, e.proposal, sl, e.ballot(), promised)
 	}
 }
 

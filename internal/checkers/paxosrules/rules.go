@@ -46,7 +46,7 @@ const (
 )
 
 var paper = paperrules.Paper[Rules]{Title: "Paxos Made Simple", Rules: []paperrules.Rule[Rules]{
-	{Bit: PromisesNeverGoBack, Name: "Promises Never Go Back", Section: "§2.2", Text: "an acceptor remembers the highest ballot that it has promised, even if it restarts"},
+	{Bit: PromisesNeverGoBack, Name: "Promises Never Go Back", Section: "§2.2", Text: "an acceptor remembers the highest ballot that it has promised, and never replaces that promise with a lower ballot"},
 	{Bit: PromiseCoversAccepted, Name: "A Promise Covers What Was Accepted", Section: "§2.2", Text: "an acceptor must be able to report its highest-numbered proposal, so its promised ballot is never lower than a ballot that it has accepted"},
 	{Bit: PromisesAreKept, Name: "An Acceptor Keeps Its Promise", Section: "§2.2 (P1a)", Text: "an acceptor accepts a proposal only if it has not promised a higher ballot"},
 	{Bit: OneLeader, Name: "A Ballot Has One Leader", Section: "§2.5", Text: "different proposers choose their ballots from disjoint sets"},

@@ -134,7 +134,7 @@ func TestViolations(t *testing.T) {
 		{3, "exit S2 follower 2 | promise 2 S1; restart S2 follower 1", paxosrules.PromisesNeverGoBack, "restarts having promised ballot 1"},
 		{3, "S2 follower 0,2,0 | promise 2 S1 2; restart S2 follower 3,1,3", paxosrules.PromisesNeverGoBack, "promise for ballot 2 in slot 2"},
 		{3, rival + "S1 follower 1: 2b", paxosrules.PromiseCoversAccepted, "S1 has accepted b in slot 1 with ballot 2, but has promised ballot 1"},
-		{5, twoBallots + "S1 leader 3: 3a 3b; S5 follower 0: 0 3b", paxosrules.PromiseCoversAccepted, "S5 stores b in slot 2 with ballot 3, although no majority has accepted that proposal"},
+		{5, twoBallots + "S1 leader 3: 3a 3b; S5 follower 0: 0 3b", paxosrules.PromiseCoversAccepted, "S5 stores b in slot 2 with ballot 3, but has promised no ballot, so a lower ballot could replace"},
 		{3, rival + "S1 follower 2: 2b | accepted; restart S1 follower 1: 2b", paxosrules.PromiseCoversAccepted, "S1 restarts having promised ballot 1"},
 		{3, rival + "S3 leader 2: 1a", paxosrules.PromiseCoversAccepted, "S3 replaces b (ballot 2) in slot 1 with a from the lower ballot 1"},
 		{3, rival + "S2 follower 2: 1a", paxosrules.PromisesAreKept, "S2 accepts a in slot 1 with ballot 1, although it has promised ballot 2"},
@@ -164,6 +164,9 @@ func TestViolations(t *testing.T) {
 			assert.Equal(t, c.rule, violations[0].Rule, violations[0].Fact)
 			assert.Contains(t, violations[0].Fact, c.fact)
 			assert.Contains(t, violations[0].Explained().Detail, "of Paxos Made Simple")
+			if c.rule == paxosrules.PromisesNeverGoBack && !strings.Contains(c.steps, "restart") {
+				assert.NotContains(t, violations[0].Explained().Detail, "restart")
+			}
 		})
 	}
 }

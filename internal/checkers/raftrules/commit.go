@@ -127,16 +127,20 @@ func (c *Checker) checkSafe(s *step, index uint64, e *entry) {
 }
 
 // checkLoss checks that the committed entries are still on a majority of servers, and would survive
-// any election, after a server has removed or lost entries.
-func (c *Checker) checkLoss(s *step) {
+// any election, after a server has removed or lost the entries that follow index kept.
+func (c *Checker) checkLoss(s *step, kept uint64) {
 	index := uint64(len(c.committed))
 	e := c.committedAt(index)
 	if e == nil || c.config.Rules&Majorities == 0 || s.holds(index, e) {
 		return
 	}
 	verb, a := "removes", keepMatching
-	if s.restarted {
+	switch {
+	case s.restarted:
 		verb, a = "restarts without", saveEntries
+	case kept < uint64(len(s.log)) && s.log[kept] != nil && s.log[kept].Term < s.status.Term:
+		// The current leader has every committed entry, so it cannot have sent the conflicting entry.
+		a = rejectOldTerm
 	}
 	by := c.committed[index-1].by
 	if holders := c.appendHolders(nil, index, e); !c.isMajority(holders) {

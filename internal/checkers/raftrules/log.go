@@ -44,7 +44,7 @@ func (c *Checker) checkLog(s *step, elected bool) {
 	case len(c.committed) > known:
 		c.checkCommit(s, uint64(known+1))
 	case lost:
-		c.checkLoss(s)
+		c.checkLoss(s, kept)
 	}
 }
 

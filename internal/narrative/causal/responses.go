@@ -151,7 +151,18 @@ func (g *Graph) Acknowledges(m *Journey, index uint64) bool {
 		followsEntries := request != nil && g.HasPurpose(request, node.Replicate)
 		return !labelled || followsEntries
 	}
-	return request != nil && g.StatusAfter(request.Cause).Last >= index
+	return request != nil && g.StatusAfter(g.SenderState(request)).Last >= index
+}
+
+// SenderState returns the call after which the sender's log reflects m. That is the call that sent m,
+// unless the sender also addresses the broadcast to itself, as a Paxos proposer may.
+func (g *Graph) SenderState(m *Journey) Index {
+	for _, own := range g.SentIn(m.Cause, m.Cause) {
+		if own.To == own.From && own.Name == m.Name && own.Delivered() {
+			return own.Received
+		}
+	}
+	return m.Cause
 }
 
 // DenialReason returns the reason for which m denies a candidacy, as a phrase whose subject is the

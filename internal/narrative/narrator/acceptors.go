@@ -113,7 +113,10 @@ func (n *narrator) explainHiddenAcceptances(index uint64, distance int) {
 		}
 		shown[a] = true
 		s := n.stepOf(call, distance)
-		s.showsTrigger = true
+		s.showsTrigger, s.hiddenAccept = true, true
+		if a.ballot < held.Term { // the acceptor may now report this proposal instead of the chosen one
+			s.distance = min(s.distance, distance-1)
+		}
 		s.remark("It acknowledges the proposal, having already learned the value in %s.", n.position(index))
 	}
 }
@@ -127,7 +130,7 @@ func (n *narrator) proposes(m *causal.Journey, index uint64) bool {
 		return n.Covers(m, index)
 	}
 	body := reflect.ValueOf(m.Body)
-	return slices.Contains(commandsIn(body, 0), n.Entry(m.Cause, index).Command) && hasInteger(body, index, 0)
+	return slices.Contains(commandsIn(body, 0), n.Entry(n.SenderState(m), index).Command) && hasInteger(body, index, 0)
 }
 
 // lastAccepted returns the last proposal at index that a call's server is known to have accepted.

@@ -139,7 +139,10 @@ func (n *narrator) explainChange(call causal.Index, index uint64, distance int) 
 	if sender.Role == node.LeaderRole && sender.Term != receiver.Term && receiver.Term != 0 {
 		s.showsTrigger = true
 		verb := "is already"
-		if receiver.Term < sender.Term {
+		switch {
+		case n.HasPromises && receiver.Role > node.FollowerRole: // it reports its own ballot, not its promise
+			verb = "is a proposer"
+		case receiver.Term < sender.Term:
 			verb = "stays"
 		}
 		s.remark("%s sent it%s, but %s %s%s.", n.name(m.From), inTerm(sender), n.name(m.To), verb, inTerm(receiver))
@@ -238,13 +241,13 @@ func (n *narrator) leaderBehind(call causal.Index) causal.Index {
 func (n *narrator) logEffects(s *step) (effects []string) {
 	before, after := n.StatusBefore(s.call), n.StatusAfter(s.call)
 	indexes := s.indexes
-	if first := n.firstChange(s.call); s.showsTrigger && first != 0 && indexes == nil {
+	if first := n.firstChange(s.call); s.showsTrigger && first != 0 && indexes == nil && !s.hiddenAccept {
 		indexes = []uint64{first}
 	}
 	for _, index := range indexes {
 		effects = names.AppendNew(effects, n.describeChange(s.call, index))
 	}
-	for _, index := range s.committed {
+	for _, index := range slices.Sorted(slices.Values(s.committed)) {
 		if after.Committed >= index {
 			effects = append(effects, fmt.Sprintf("marks %s as %s%s", n.position(index), n.words.Committed, inTerm(after)))
 		} else {

@@ -93,6 +93,8 @@ func (n *narrator) describeIncident(i int) (e Event, ok bool) {
 		e.Text = n.describeCut(incident)
 		if len(incident.Cut) == 0 {
 			e.Distance = 1
+		} else if n.onlyRestoresLinks(i) {
+			e.Text = "Some links are restored. " + e.Text
 		}
 	case causal.Crashed:
 		return n.describeCrash(incident), true

@@ -53,6 +53,17 @@ func (n *narrator) describeCut(incident *causal.Incident) string {
 	return strings.Join(parts, "; ") + "." + n.nameLeader(servers, incident.Next)
 }
 
+// onlyRestoresLinks reports whether every link that is cut after incident i was already cut before it.
+func (n *narrator) onlyRestoresLinks(i int) bool {
+	for _, earlier := range slices.Backward(n.Incidents[:i]) {
+		if earlier.Kind == causal.LinksChanged {
+			isNew := func(l causal.Link) bool { return !slices.Contains(earlier.Cut, l) }
+			return len(n.Incidents[i].Cut) < len(earlier.Cut) && !slices.ContainsFunc(n.Incidents[i].Cut, isNew)
+		}
+	}
+	return false
+}
+
 // pairs divides the pairs of servers, such as "S1–S2", into those whose link is cut and the others.
 // It also reports whether every link is cut in both directions or in neither.
 func (n *narrator) pairs(cut []causal.Link) (broken, working []string, isSymmetric bool) {

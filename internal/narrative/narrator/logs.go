@@ -48,13 +48,18 @@ func (n *narrator) formatLogs() string {
 	return strings.Join(append(lines, n.describeHiddenDecisions(next)...), "\n")
 }
 
-// chooseColumns returns the indexes that the violation is about, or else the first index at which the
-// running servers' logs differ, or else the first index that a running server has not committed. A
-// single index is shown between its neighbours.
+// chooseColumns returns the indexes that the violation and the broken rule are about, or else the first
+// index at which the running servers' logs differ, or else the first index that a running server has
+// not committed. A single index is shown between its neighbours.
 func (n *narrator) chooseColumns(next causal.Index, last uint64) []uint64 {
 	columns := slices.Clone(n.indexes)
 	for _, index := range n.namedIndexes() {
 		if len(columns) < maxIndexes {
+			columns = names.AppendNew(columns, index)
+		}
+	}
+	if n.BrokenRule != nil {
+		for _, index := range n.BrokenRule.Subject.Indexes {
 			columns = names.AppendNew(columns, index)
 		}
 	}

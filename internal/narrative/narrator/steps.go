@@ -23,6 +23,7 @@ type step struct {
 	committed     []uint64          // log indexes whose commitment to describe
 	sent          []*causal.Journey // messages to describe
 	respondsEarly bool              // whether the call sends a response without waiting for the sync that it starts
+	hiddenAccept  bool              // whether the call accepts a proposal that the reported log does not show
 	standsAlone   bool              // whether the step must not be collapsed with similar steps
 	remarks       []string          // further sentences
 }

@@ -26,13 +26,18 @@ func (e *Episode) completeCauses() {
 		budget = 0
 	}
 	tried := make(map[causal.Index]bool)
-	draw := func(calls []causal.Index) bool {
+	// A failure's changes of leader have a separate limit, so that they appear at every level of detail.
+	depositionBudget := 4
+	if e.Violation == nil {
+		depositionBudget = 0
+	}
+	drawWithin := func(budget *int, calls ...causal.Index) bool {
 		const maxCalls = 2
 		isExcluded := func(call causal.Index) bool { return tried[call] || e.isFolded(call) }
-		if len(calls) == 0 || len(calls) > min(maxCalls, budget) || slices.ContainsFunc(calls, isExcluded) {
+		if len(calls) == 0 || len(calls) > min(maxCalls, *budget) || slices.ContainsFunc(calls, isExcluded) {
 			return false
 		}
-		budget -= len(calls)
+		*budget -= len(calls)
 		start, end := e.start, e.end
 		for _, call := range calls {
 			tried[call] = true
@@ -44,11 +49,16 @@ func (e *Episode) completeCauses() {
 		}
 		return true
 	}
+	draw := func(calls []causal.Index) bool { return drawWithin(&budget, calls...) }
+	drawDeposition := func(call causal.Index) bool { return drawWithin(&depositionBudget, call) }
 	e.arrives = nil
 	for {
 		e.completeRounds()
 		e.sortedSteps = nil
 		a := e.build(Page{}).newAudit()
+		if slices.ContainsFunc(a.omittedDepositions(), drawDeposition) {
+			continue
+		}
 		if s := a.surprise; s != nil {
 			if draw(s.causes) || e.addGap(a.builder.panel, s) {
 				continue
@@ -62,6 +72,33 @@ func (e *Episode) completeCauses() {
 			return
 		}
 	}
+}
+
+// omittedDepositions returns the calls in which a visible leader steps down without a visible cause,
+// latest first.
+func (a *audit) omittedDepositions() (calls []causal.Index) {
+	b := a.builder
+	leads := make(map[node.ID]bool)
+	for _, lane := range b.panel.Lanes {
+		leads[lane.Machine] = lane.Initial.Role == node.LeaderRole
+	}
+	for _, point := range b.panel.Points {
+		led := leads[point.Machine]
+		leads[point.Machine] = point.After.Role == node.LeaderRole
+		if !led || leads[point.Machine] || point.Mark != NoMark {
+			continue
+		}
+		// A break shows only the last of a server's changes.
+		call := b.LastCallBefore(point.Machine, (point.position + 1).nextCall())
+		for call != causal.None && !b.Calls[call].Leads {
+			call = b.Calls[call].Before
+		}
+		if call != causal.None && !b.LeadsAfter(call) && a.arrivals[call] == nil && positionOf(call) >= b.start {
+			calls = append(calls, call)
+		}
+	}
+	slices.Reverse(calls)
+	return calls
 }
 
 // chooseDeposingTerms adds the messages that spread each term that deposes a leader in one of the drawn

@@ -74,7 +74,8 @@ func (b *builder) addIncident(s step) {
 		point.Mark = map[causal.IncidentKind]Mark{causal.Crashed: Crash, causal.Restarted: Restart}[incident.Kind]
 		points = append(points, point)
 	}
-	if !b.major[incident] || b.followsFromLabel(incident) {
+	isLabelled := b.major[incident] || b.endsBriefOutage(incident)
+	if !isLabelled || b.followsFromLabel(incident) {
 		b.pending = append(b.pending, points...)
 		return
 	}
@@ -86,6 +87,17 @@ func (b *builder) addIncident(s step) {
 		point.Column = c
 		b.place(point)
 	}
+}
+
+// endsBriefOutage reports whether an incident in a failing run is a restart that promptly follows a
+// visible crash. If the next break hid the restart, the server would seem to be down throughout that break.
+func (b *builder) endsBriefOutage(incident *causal.Incident) bool {
+	if b.Violation == nil || incident.Kind != causal.Restarted || b.needsBreak(incident.At) {
+		return false
+	}
+	return slices.ContainsFunc(slices.Concat(b.panel.Points, b.pending), func(point *Point) bool {
+		return point.Machine == incident.Machine && point.Mark == Crash && point.At == b.latest
+	})
 }
 
 // followsFromLabel reports whether a script's links change only because of faults that have their own

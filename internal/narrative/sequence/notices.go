@@ -20,6 +20,7 @@ type notice struct {
 	lines    []Line
 	order    int     // as in causal.Incident, or zero
 	client   node.ID // that the label names, or zero
+	culprit  node.ID // server that breaks a rule, or zero
 }
 
 func (e *Episode) addNotice(n notice) {

@@ -160,7 +160,7 @@ type Arrow struct {
 // Logs is an excerpt from the logs of all servers at one point in time.
 type Logs struct {
 	Next    causal.Index       // first call after that point in time
-	Indexes []uint64           // ascending, and consecutive except around an overwritten entry
+	Indexes []uint64           // ascending, and consecutive except around an overwritten or cited entry
 	Cells   map[node.ID][]Cell // parallel to Indexes
 	Down    map[node.ID]bool
 	Last    map[node.ID]uint64 // index of each server's last entry, which may lie outside Indexes

@@ -74,6 +74,9 @@ func (e *Episode) chooseCommit(since, commit causal.Index, index uint64) {
 	// Raft commits an entry from an earlier term only together with a later entry, and Paxos may
 	// have been waiting for an earlier slot.
 	last := e.Deliveries[commit]
+	for last != nil && last.From == last.To && last.Cause > since { // a proposer may notify itself of the decision
+		last = e.Deliveries[last.Cause]
+	}
 	if last == nil || !last.BetweenServers() || e.chosen[last] == quorum {
 		return
 	}

@@ -67,7 +67,7 @@ func (e *Episode) selectViolation(from time.Duration) bool {
 	if rule := v.BrokenRule; rule != nil && rule.Call <= last {
 		e.chooseLastCall(rule.Call)
 		lines := []Line{{Bold: e.Hosts.Of(rule.Subject.Culprit) + " breaks"}, {Bold: "the rule"}}
-		e.addNotice(notice{kind: ViolationColumn, position: positionOf(rule.Call), at: e.Calls[rule.Call].At, lines: lines})
+		e.addNotice(notice{kind: ViolationColumn, position: positionOf(rule.Call), at: e.Calls[rule.Call].At, lines: lines, culprit: rule.Subject.Culprit})
 	}
 	if v.Limit > 0 && v.Deadline < v.At {
 		lines := []Line{{Bold: "Deadline"}, {Bold: "missed"}, {Plain: "(" + digits.Duration(v.Limit) + ")"}}
