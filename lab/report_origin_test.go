@@ -82,7 +82,11 @@ func TestExplorationReportStartsWithAdvisoryRule(t *testing.T) {
 	for _, p := range forgetfulProtocols() {
 		found, _ := exploreOne(t, Scenario{Protocols: []Protocol{asInTest(p)}}, 200)
 		require.NotNil(t, found, p.Name)
-		text := found.account(found.result("go test")).String()
+		r := found.result("go test")
+		if r.Failure.Invariant != linearizable {
+			assert.Contains(t, []node.ID{1, 2, 3}, r.details.noticedOn, "the diagram marks this server")
+		}
+		text := found.account(r).String()
 		first := regexp.MustCompile(`^At step (\d+), (S\d breaks the rule "[^"]+"): `).FindStringSubmatch(text)
 		require.NotNil(t, first, text)
 		assert.Regexp(t, `(?m)^ +`+first[1]+`\. .*restarts.*\n(?: +[^ \d].*\n)*.*`+regexp.QuoteMeta(first[2]), text)
@@ -116,5 +120,26 @@ func TestDisagreementIsReportedAsLogConflict(t *testing.T) {
 		assert.Contains(t, table, "Logs at "+stated[8])
 		assert.Contains(t, table, "*"+stated[6])
 		assert.Contains(t, table, fmt.Sprintf("On %s, %s was %s as x←old %s at %s.", stated[4], entry, verb, stated[3], stated[5]))
+
+		r.servers.brokenRule.subject.Indexes = []uint64{9}
+		assert.Regexp(t, entry+` +\w+ 9\n`, reporterOf(r).story().Logs, "the table includes the entry that the rule cites")
 	}
+}
+
+func TestTimelineAnnouncesRestoredLinks(t *testing.T) {
+	s := Scenario{Protocols: forgetfulProtocols()[:1], WantViolation: ReplicasAgree}
+	runs := s.RunScript(t, func(t *testing.T, c *Script) {
+		c.Put("x", "old")
+		c.Cut("S1")
+		c.Wait(time.Millisecond)
+		end := c.Begin(sim.Partition{Side: "S2", Other: "S3"})
+		c.Wait(time.Millisecond)
+		end()
+		c.Crash(sim.All)
+		c.Restart(sim.All)
+		c.Put("x", "new")
+	})
+	text := runs[0].Account()
+	assert.Regexp(t, `Some links are restored\. S1.* is partitioned from S2 and S3`, text)
+	assert.Equal(t, 1, strings.Count(text, "Some links are restored"), text)
 }

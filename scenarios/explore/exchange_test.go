@@ -9,6 +9,7 @@ import (
 
 	"quorumlab/node"
 	"quorumlab/scenarios/explore"
+	"quorumlab/sim"
 )
 
 // With Exchanges, a proposer's entire attempt counts as one step.
@@ -76,4 +77,56 @@ func TestStepNamesOverdueTimers(t *testing.T) {
 	s.Judge = func() explore.Judge { return noPings{} }
 	r := explore.Search(s, explore.Bounds{Depth: 1})
 	require.Equal(t, []string{"S2's alarm fires. S1's alarm is overdue, so it also fires"}, r.Schedule)
+}
+
+// counter sends consecutive numbers from S2 to S1, which records whether it has missed any.
+type counter struct {
+	env       node.Env
+	last      int
+	hasMissed bool
+}
+
+func (c *counter) Start() {
+	if c.env.ID() == 2 {
+		c.env.SetTimer(0, time.Second)
+	}
+}
+
+func (c *counter) Timeout(node.Timer) {
+	c.last++
+	c.env.Send(1, c.last)
+	c.Start()
+}
+
+func (c *counter) Receive(_ node.ID, m node.Message) {
+	c.hasMissed = m.(int) != c.last+1
+	c.last = m.(int)
+}
+
+func (c *counter) Synced(node.Sync, error) {}
+
+// noGaps is a checker that fails when a counter has missed a number.
+type noGaps struct{ anything }
+
+func (noGaps) Called(_ node.ID, h node.Handler) error {
+	if h.(*counter).hasMissed {
+		return errors.New("missed a number")
+	}
+	return nil
+}
+
+func TestPartitionPrecedesTheMessagesOfItsStep(t *testing.T) {
+	boot := func(env node.Env) node.Handler { return &counter{env: env} }
+	s := explore.System{Exchanges: true, Machines: []node.Factory{boot, boot}}
+	s.Judge = func() explore.Judge { return noGaps{} }
+	r := explore.Walk(s, 1, 100, 0)
+	require.Error(t, r.Failure)
+
+	var kinds []sim.Kind
+	explore.Replay(s, r.Steps, sim.ObserverFunc(func(e *sim.Event) {
+		if e.Kind != sim.Started {
+			kinds = append(kinds, e.Kind)
+		}
+	}))
+	require.Equal(t, []sim.Kind{sim.FaultBegan, sim.Expired, sim.Sent, sim.Dropped, sim.FaultEnded}, kinds[:5])
 }

@@ -14,6 +14,7 @@ import (
 	"quorumlab/examples/textbookraft"
 	"quorumlab/internal/narrative/causal"
 	"quorumlab/internal/narrative/diagramdata"
+	"quorumlab/internal/narrative/narrator"
 	"quorumlab/internal/narrative/sequence"
 	"quorumlab/lab"
 	"quorumlab/node"
@@ -49,7 +50,7 @@ func TestDiagramShowsBrokenRule(t *testing.T) {
 	for _, r := range runs {
 		rule, _, _ := strings.Cut(r.Account(), ": ")
 		culprit := strings.Fields(rule)[3]
-		var labels []string
+		var labels, marked []string
 		slides := Layout(diagramOf(t, r))
 		checkSlides(t, tally{}, slides)
 		for _, s := range slides {
@@ -59,9 +60,131 @@ func TestDiagramShowsBrokenRule(t *testing.T) {
 					labels = append(labels, textOf(c.Top))
 				}
 			}
+			for _, at := range s.Panels[0].Points {
+				if at.Mark == sequence.Violated {
+					marked = append(marked, sim.Name(at.Machine))
+				}
+			}
 		}
 		assert.Equal(t, []string{culprit + " breaks the rule", "Violation by now"}, labels)
+		assert.Equal(t, []string{culprit}, marked)
 	}
+}
+
+// disagreeingRuns returns a run of each textbook protocol in which a leader is deposed, and the replicas
+// later disagree about the first log entry.
+func disagreeingRuns(t *testing.T) []*lab.Result {
+	protocols := []lab.Protocol{forgetful("first", textbookraft.Protocol), forgetful("second", textbookpaxos.Protocol)}
+	runs := lab.Scenario{Protocols: protocols, WantViolation: lab.ReplicasAgree}.RunScript(t, func(t *testing.T, c *lab.Script) {
+		c.Put("x", "old")
+		c.Put("y", "old")
+		c.Put("z", "old")
+		old := c.Leader()
+		c.Cut(sim.Machine(old))
+		c.WaitForLeader(old)
+		c.Heal()
+		c.Wait(time.Second)
+		c.Crash(sim.All)
+		c.Restart(sim.All)
+		c.Put("x", "new")
+	})
+	require.Len(t, runs, len(protocols))
+	return runs
+}
+
+func TestFailureDiagramShowsCausesAtEveryDetail(t *testing.T) {
+	for _, r := range disagreeingRuns(t) {
+		run := diagramOf(t, r).Runs[0]
+		run.Until = 0 // a script's diagram would include every step anyway
+		for detail := sequence.Everything; detail <= sequence.Minimal; detail++ {
+			name := fmt.Sprintf("%s, detail %d", run.Name, detail)
+			p := sequence.NewSelector(run, 0).Episode(detail).Panel(sequence.Page{})
+			var arrows []*sequence.Arrow
+			for _, c := range p.Columns {
+				arrows = slices.Concat(arrows, c.Requests, c.Responses)
+			}
+			deposes := func(a *sequence.Arrow) bool {
+				return a.Received != nil && run.Calls[a.Received.Call].Leads && !run.LeadsAfter(a.Received.Call)
+			}
+			assert.True(t, slices.ContainsFunc(arrows, deposes), "%s: no arrow deposes the leader", name)
+
+			// The Paxos leader stores its proposal only when it receives its own Accept.
+			first := run.Violation.Conflict.First.Call
+			supports := func(a *sequence.Arrow) bool {
+				isAcknowledgement := a.Label.Name == "Accepted" || a.Label.Name == "AppendEntriesReply"
+				return isAcknowledgement && a.To == run.MachineOf(first) && a.Received != nil && a.Received.Call <= first
+			}
+			assert.True(t, slices.ContainsFunc(arrows, supports), "%s: the first commit has no quorum", name)
+		}
+	}
+}
+
+func TestDiagramShowsEntryThatBrokenRuleCites(t *testing.T) {
+	const cited = 3
+	for _, r := range disagreeingRuns(t) {
+		run := diagramOf(t, r).Runs[0]
+		run.Violation.BrokenRule.Subject.Indexes = []uint64{cited}
+		e := sequence.NewSelector(run, 0).Episode(sequence.Minimal)
+		showsBoth := func(page sequence.Page) bool {
+			return slices.Equal(e.Panel(page).After.Indexes, []uint64{run.Violation.Index, cited})
+		}
+		assert.True(t, slices.ContainsFunc(e.Pages(nil), showsBoth), run.Name)
+	}
+}
+
+// The later restarts use up the columns for faults, so the first restart needs another reason to appear.
+func TestFailureDiagramShowsEndOfBriefOutage(t *testing.T) {
+	s := lab.Scenario{Protocols: []lab.Protocol{forgetful("first", textbookraft.Protocol)}, WantViolation: lab.ReplicasAgree}
+	runs := s.RunScript(t, func(t *testing.T, c *lab.Script) {
+		c.Put("x", "old")
+		follower := sim.Machine(c.Followers()[0])
+		c.Crash(follower)
+		c.Wait(ms)
+		c.Restart(follower)
+		for range 3 {
+			c.Wait(time.Second)
+			c.Crash(sim.All)
+			c.Wait(time.Second)
+			c.Restart(sim.All)
+		}
+		c.Put("x", "new")
+	})
+	run := diagramOf(t, runs[0]).Runs[0]
+	// The timeline's first event determines where the diagram starts.
+	crash := slices.IndexFunc(run.Incidents, func(i causal.Incident) bool { return i.Kind == causal.Crashed })
+	run.Violation.Events = []narrator.Event{{Incident: &run.Incidents[crash]}}
+	run.Violation.Operations, run.Until = nil, 0
+
+	var marks []sequence.Mark
+	for _, at := range sequence.NewSelector(run, 0).Episode(sequence.Minimal).Panel(sequence.Page{}).Points {
+		if at.Machine == run.Incidents[crash].Machine {
+			marks = append(marks, at.Mark)
+		}
+	}
+	assert.Equal(t, []sequence.Mark{sequence.Crash, sequence.Restart}, marks[:2])
+}
+
+// The second leader never hears of the first value, so it proposes a new value to a server that has
+// learned the first.
+func TestTimelineShowsAcceptanceThatLearnedValueHides(t *testing.T) {
+	s := lab.Scenario{Protocols: []lab.Protocol{forgetful("second", textbookpaxos.Protocol)}, WantViolation: lab.ReplicasAgree}
+	var learner node.ID
+	runs := s.RunScript(t, func(t *testing.T, c *lab.Script) {
+		c.Put("x", "old")
+		c.Wait(100 * ms)
+		leader, followers := c.Leader(), c.Followers()
+		learner = followers[0]
+		c.Begin(sim.Filter{From: sim.Machine(learner), Types: "Prepare+Promise+Reject+Chosen", Drop: 1})
+		c.Begin(sim.Filter{To: sim.Machine(learner), Types: "Heartbeat", Drop: 1})
+		c.Begin(sim.Filter{From: sim.Machine(leader), To: sim.Machine(followers[1]), Types: "Accepted", Drop: 1})
+		c.Begin(sim.Filter{From: sim.Machine(followers[1]), To: sim.Machine(leader), Types: "Accepted", Drop: 1})
+		for _, id := range []node.ID{leader, followers[1]} {
+			c.Crash(sim.Machine(id))
+			c.Restart(sim.Machine(id))
+		}
+		c.Put("x", "new")
+	})
+	assert.Regexp(t, sim.Name(learner)+` receives Accept\(.*x←new.*\s+It acknowledges the proposal, having already learned`, runs[0].Account())
 }
 
 // If only the link between the leader and one follower is cut, that follower's failed election reaches
