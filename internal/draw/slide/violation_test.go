@@ -119,6 +119,24 @@ func TestFailureDiagramShowsCausesAtEveryDetail(t *testing.T) {
 	}
 }
 
+// An election both receives and sends messages, so its call spans the column of the rule that it breaks.
+func TestBrokenRuleIsMarkedInItsColumn(t *testing.T) {
+	diagram := diagramOf(t, disagreeingRuns(t)[0])
+	run := diagram.Runs[0]
+	elected := run.Elections[len(run.Elections)-1]
+	run.Violation.BrokenRule.Call, run.Violation.BrokenRule.Subject.Culprit = elected, run.MachineOf(elected)
+	marks := 0
+	for _, s := range Layout(diagram) {
+		for _, at := range s.Panels[0].Points {
+			if at.Mark == sequence.Violated {
+				marks++
+				assert.Less(t, s.points[at].start, s.columns[at.Column].end, textOf(at.Column.Top))
+			}
+		}
+	}
+	assert.Equal(t, 2, marks)
+}
+
 func TestDiagramShowsEntryThatBrokenRuleCites(t *testing.T) {
 	const cited = 3
 	for _, r := range disagreeingRuns(t) {
@@ -153,7 +171,7 @@ func TestFailureDiagramShowsEndOfBriefOutage(t *testing.T) {
 	// The timeline's first event determines where the diagram starts.
 	crash := slices.IndexFunc(run.Incidents, func(i causal.Incident) bool { return i.Kind == causal.Crashed })
 	run.Violation.Events = []narrator.Event{{Incident: &run.Incidents[crash]}}
-	run.Violation.Operations, run.Until = nil, 0
+	run.Violation.Operations, run.Violation.BrokenRule, run.Until = nil, nil, 0
 
 	var marks []sequence.Mark
 	for _, at := range sequence.NewSelector(run, 0).Episode(sequence.Minimal).Panel(sequence.Page{}).Points {
