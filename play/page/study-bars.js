@@ -2,7 +2,7 @@
 // Draws a panel of a study as stacked bars: a group for each value, with the protocols side by side.
 
 (() => {
-  const { height, margin, arrowLength, shape, arrow, openBar, tickText, verticalAxis, rounded, link, picture } = play.studyMarks;
+  const { height, margin, arrowLength, shape, arrow, openBar, errorBar, tickText, verticalAxis, rounded, link, picture } = play.studyMarks;
   const letterWidth = 7; // about, in pixels
   const thinnest = 14;
   const widest = 72;
@@ -51,9 +51,9 @@
 
   /**
    * bar returns a link for the point, which is its number above the bar, and one for each part.
-   * @type {(curve: StudyCurve, point: StudyPoint, middle: number, width: number, y: StudyScale) => SVGElement}
+   * @type {(curve: StudyCurve, point: StudyPoint, middle: number, width: number, y: StudyScale, axis: StudyAxis) => SVGElement}
    */
-  function bar(curve, point, middle, width, y) {
+  function bar(curve, point, middle, width, y, axis) {
     if (point.y === null) {
       const base = y(0) - 6;
       return shape("g", {}, shape("text", { class: "small", transform: `translate(${middle + 4},${base}) rotate(-90)` }, point.text));
@@ -68,13 +68,12 @@
       group.append(link(curve, point, part, ...segment(part.name, box)));
       below += part.value;
     }
-    const interval = `M${middle},${y(point.low ?? point.y)} h-4 h8 h-4 V${top} h-4 h8`;
     if (point.atLeast) {
       group.append(arrow(false, middle, y(point.y)));
     } else if (point.noUpperBound) {
       group.append(openBar(middle, y(point.low ?? point.y), top));
     } else if (!point.unstable) {
-      group.append(shape("path", { class: "whisker", d: interval }));
+      group.append(...errorBar(point, middle, y, axis, "whisker"));
     }
     return group;
   }
@@ -91,7 +90,8 @@
    */
   function chart(panel, width) {
     const { group, place, letters, turnsNames } = sizesOf(panel, width);
-    const { parts: grid, y } = verticalAxis({ ...panel.y, min: 0, log: false }, width, panel.height ?? height, margin.top + 26); // so that parts add up
+    const axis = { ...panel.y, min: 0, log: false }; // so that parts add up
+    const { parts: grid, y } = verticalAxis(axis, width, panel.height ?? height, margin.top + 26);
     const bottom = y(0);
     const nameHeight = turnsNames ? letters * letterWidth + 8 : letters && 20;
     const labels = [];
@@ -103,7 +103,7 @@
         const upright = { x: middle, y: bottom + 17, "text-anchor": "middle" };
         const turned = { transform: `translate(${middle + 4},${bottom + 6}) rotate(-90)`, "text-anchor": "end" };
         if (letters) labels.push(shape("text", { class: "small", ...(turnsNames ? turned : upright) }, curve.name));
-        bars.push(bar(curve, curve.points[i], middle, place * 0.88, y));
+        bars.push(bar(curve, curve.points[i], middle, place * 0.88, y, axis));
       }
       const text = panel.x.names?.[value] ?? tickText(value);
       labels.push(shape("text", { x: centre, y: bottom + nameHeight + 20, "text-anchor": "middle" }, shortened(text, group), shape("title", {}, text)));

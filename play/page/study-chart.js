@@ -4,7 +4,7 @@
 /** @typedef {{colour: string, dashes: string, hollow: boolean}} StudyLook */
 
 (() => {
-  const { height, margin, arrowLength, shape, arrow, openBar, axes, link, picture } = play.studyMarks;
+  const { height, margin, arrowLength, shape, arrow, openBar, errorBar, clippedEnd, axes, link, picture } = play.studyMarks;
   const dashes = ["", "7 5", "16 3", "12 3 5 3"];
   const otherColours = [2, 3, 6, 5]; // black and dots are reserved for formulas
 
@@ -51,7 +51,7 @@
   const hasValue = (point) => point.y !== null;
 
   /** @param {StudyPoint} point */
-  const hasInterval = (point) => !point.unstable && !point.noUpperBound;
+  const hasInterval = (point) => !point.atLeast && !point.overloaded && !point.unstable && !point.noUpperBound;
 
   /** @type {(points: StudyPoint[], x: StudyScale, up: (value: number | null) => number) => SVGElement} */
   function band(points, x, up) {
@@ -77,20 +77,16 @@
     const links = [];
     for (const [index, curve] of panel.curves.entries()) {
       const look = lookOf(panel.curves, index);
-      // Curves often lie on top of each other, so each gets its own part of the place around a point to click.
+      // Curves often lie on top of each other, so each is shifted sideways, and has a separate area to click.
       const side = index - (panel.curves.length - 1) / 2;
-      const across = (/** @type {StudyPoint} */ p) => x(p.x) + (panel.x.names ? 20 * side : 0);
+      const shift = side * (panel.x.names ? 20 : Math.min(10, 30 / panel.curves.length));
+      const across = (/** @type {StudyPoint} */ p) => x(p.x) + shift;
       const group = shape("g", { style: look.colour });
       const targets = shape("g", { style: look.colour });
-      for (const points of stretches(curve.points, hasValue)) {
-        if (panel.x.names || points.length === 1) {
-          group.append(...points.filter(hasInterval).map((p) => shape("line", { class: "bar", x1: across(p), x2: across(p), y1: up(p.low), y2: up(p.high) })));
-        } else {
-          group.append(...stretches(points, hasInterval).map((bounded) => band(bounded, x, up)), line(points, look, x, up));
-        }
-      }
+      if (!panel.x.names) group.append(...stretches(curve.points, hasValue).map((points) => line(points, look, (value) => x(value) + shift, up)));
       for (const p of curve.points.filter((point) => point.y !== null || point.overloaded)) {
         const beside = x(p.x) + 20 * side;
+        if (hasInterval(p)) group.append(...errorBar(p, across(p), y, panel.y, "bar interval"));
         if (p.noUpperBound) group.append(openBar(across(p), up(p.low), margin.top));
         if (p.y !== null) group.append(marker(look, across(p), up(p.y)));
         if (p.atLeast || p.overloaded) group.append(arrow(p.overloaded, p.y === null ? beside : across(p), up(p.y)));
@@ -159,13 +155,16 @@
     return picture(panel, width, panel.height ?? height, shades(panel, x, width), grid, ...curves, ...links);
   }
 
-  /** bandLegend returns an item for the bands, if the charts contain any. @type {(panels: StudyPanel[], charts: SVGElement[]) => HTMLElement[]} */
-  function bandLegend(panels, charts) {
-    if (!charts.some((one) => one.querySelector(".band"))) return [];
-    const sample = shape("svg", { width: 24, height: 16, style: "color: var(--muted)" }, shape("rect", { class: "band", width: 24, height: 16 }));
+  /** intervalLegend returns an item for each kind of error bar in the charts. @type {(panels: StudyPanel[], charts: SVGElement[]) => HTMLElement[]} */
+  function intervalLegend(panels, charts) {
     const risesFromZero = panels.some((panel) => panel.curves.some((curve) => curve.points.some((p) => p.y === 0 && p.high)));
     const reason = risesFromZero ? ", which extends above a zero because the event may be rare" : "";
-    return [play.make("li", {}, sample, `95 % confidence interval${reason}`)];
+    const kinds = [
+      { selector: ".interval", sample: shape("path", { class: "bar", d: "M4,1 h8 M8,1 V15 M4,15 h8" }), text: `95 % confidence interval${reason}` },
+      { selector: ".clipped", sample: clippedEnd(8, 17, -1), text: "interval continues beyond the axis" },
+    ];
+    const shown = kinds.filter(({ selector }) => charts.some((one) => one.querySelector(selector)));
+    return shown.map(({ sample, text }) => play.make("li", {}, shape("svg", { width: 16, height: 16 }, sample), text));
   }
 
   /**
@@ -197,5 +196,5 @@
     return items;
   }
 
-  play.studyChart = { chart, view, curveLegend, bandLegend, arrowLegend };
+  play.studyChart = { chart, view, curveLegend, intervalLegend, arrowLegend };
 })();

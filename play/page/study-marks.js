@@ -70,6 +70,24 @@
   }
 
   /**
+   * errorBar returns the shapes of a point's confidence interval. The axis may be shorter than a wide interval,
+   * whose end is then a dotted line instead of a cap.
+   * @type {(point: StudyPoint, x: number, y: StudyScale, axis: {min: number, max: number}, className: string) => SVGElement[]}
+   */
+  function errorBar(point, x, y, axis, className) {
+    if (point.low === null && point.high === null) return [];
+    const low = point.low ?? -Infinity;
+    const high = point.high ?? Infinity;
+    const ends = [{ at: y(low), isClipped: low < axis.min, outwards: 1 }, { at: y(high), isClipped: high > axis.max, outwards: -1 }];
+    const caps = ends.filter((end) => !end.isClipped).map(({ at }) => `M${x - 4},${at} h8`);
+    const dots = ends.filter((end) => end.isClipped).map(({ at, outwards }) => clippedEnd(x, at, outwards));
+    return [shape("path", { class: className, d: `M${x},${y(low)} V${y(high)} ${caps.join(" ")}` }), ...dots];
+  }
+
+  /** Returns the dots that continue an error bar beyond the axis. @type {(x: number, y: number, outwards: number) => SVGElement} */
+  const clippedEnd = (x, y, outwards) => shape("path", { class: "bar clipped", "stroke-dasharray": "2 3", d: `M${x},${y + 3 * outwards} v${12 * outwards}` });
+
+  /**
    * scale returns the function from a value to a pixel. Values beyond the axis are drawn at its end.
    * @param {{min: number, max: number, log: boolean}} axis
    * @param {number} from
@@ -174,5 +192,5 @@
   const picture = (panel, width, tall, ...children) =>
     shape("svg", { width, height: tall, role: "group", "aria-label": `${panel.y.label} by ${panel.x.label}` }, ...children);
 
-  play.studyMarks = { height, margin, arrowLength, shape, arrow, openBar, tickText, verticalAxis, axes, rounded, link, picture };
+  play.studyMarks = { height, margin, arrowLength, shape, arrow, openBar, errorBar, clippedEnd, tickText, verticalAxis, axes, rounded, link, picture };
 })();

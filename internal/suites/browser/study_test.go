@@ -2,6 +2,7 @@ package browser
 
 import (
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -75,6 +76,53 @@ func TestOverloadedPointsAreMarked(t *testing.T) {
 	picture(t, ctx, "study-overloaded")
 }
 
+// TestChartShowsUncertainty compares the symbols of a line chart with the intervals in the study's table.
+func TestChartShowsUncertainty(t *testing.T) {
+	for _, tt := range []struct {
+		name, query string
+		table       string         // a pattern for the rows that the symbols depend on
+		symbols     map[string]int // the number of elements that match each selector
+		legend      []string
+	}{
+		{
+			"bound", "vary=loss=0%25,40%25&set=faults=crash,start=1s,end=1.9s,target=follower&measure=catch-up", `40% +[\d.]+ \(0 to \d+\) +≥`,
+			map[string]int{".interval": 3, ".clipped": 1, ".arrow": 1, ".open": 0},
+			[]string{"Raft", "Paxos", "95 % confidence interval", "interval continues beyond the axis", "at least"},
+		},
+		{
+			"open", "vary=servers=3,5&measure=p99", `3 .*†.*†.*\n +5 [^†]*\) .*†`,
+			map[string]int{".interval": 1, ".clipped": 0, ".arrow": 0, ".open": 3},
+			[]string{"Raft", "Paxos", "95 % confidence interval", "no upper bound"},
+		},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			ctx := read(t, player(t)+"/study.html#scenario=steady&set=duration=2s&seeds=3&"+tt.query)
+			until(t, ctx, studyEnded)
+			do(t, ctx, click("#study-why"))
+			until(t, ctx, `play.find("#study-panels .marker") && !play.find("#study-save button").disabled && `+studyEnded)
+			picture(t, ctx, "study-uncertain-"+tt.name)
+			if table := ask[string](t, ctx, `play.find("#study-numbers").textContent`); !regexp.MustCompile(tt.table).MatchString(table) {
+				t.Fatalf("the study no longer has the intervals that this test needs:\n%s", table)
+			}
+			for selector, want := range tt.symbols {
+				if got := call[int](t, ctx, `(s) => play.find("#study-panels").querySelectorAll(s).length`, selector); got != want {
+					t.Errorf("the chart contains %d of %s; want %d", got, selector, want)
+				}
+			}
+			if got := ask[[]string](t, ctx, `[...document.querySelectorAll("#study-legend li")].map((e) => e.textContent)`); !slices.Equal(got, tt.legend) {
+				t.Errorf("the legend is %q; want %q", got, tt.legend)
+			}
+			centres := ask[[]float64](t, ctx, `[...play.find("#study-panels").querySelectorAll(".interval, .open, .arrow")]
+				.map((e) => e.getBBox().x + e.getBBox().width / 2).sort((a, b) => a - b)`)
+			for i := 1; i < len(centres); i++ {
+				if centres[i]-centres[i-1] < 8 {
+					t.Errorf("error bars overlap: their centres are %v", centres)
+				}
+			}
+		})
+	}
+}
+
 func TestStudyKeepsSettingsInAnotherScenario(t *testing.T) {
 	ctx := read(t, player(t)+"/study.html#scenario=steady&vary=latency=1ms&set=duration=1s&set=servers=3&set=read-share=0.5&measure=p50&seeds=3")
 	until(t, ctx, studyEnded)
@@ -104,7 +152,7 @@ func TestSavedPlotFillsItsImage(t *testing.T) {
 	until(t, ctx, studyEnded)
 	svg := downloadBy(t, ctx, click(`#study-save [data-save="svg"]`)).Content
 	if !strings.Contains(charactersIn(t, svg), withoutSpace("95 % confidence interval, which extends above a zero")) {
-		t.Error("the legend does not explain the band")
+		t.Error("the legend does not explain the error bars")
 	}
 	blank := call[float64](t, ctx, `(text) => {
 		const image = document.body.appendChild(new DOMParser().parseFromString(text, "image/svg+xml").documentElement);
