@@ -131,10 +131,10 @@
     play.drawMessageLabels(pen, ring, messages, walls, width, height - keyHeight);
     if (keyHeight) {
       /** @type {KeyItem[]} */
-      const key = scene.types.map((kind) => ({ text: kind.text, draw: (x, y) => play.drawMessage(pen, scene, kind, x, y, small * 0.38) }));
+      const key = play.messageKey(pen, scene, scene.types, small);
       if (scene.hasTimers) key.unshift({ text: scene.words.timer, draw: (x, y) => drawTimer(pen, [x, y], small * 0.42, 0.72, { stroke: play.colour("timer"), width: 2.5 }) });
       const font = play.fitKey(key, width, small);
-      play.drawKey(pen, play.keyRows(key, width, font).slice(0, rows), width, height - keyHeight + small * 0.4, font);
+      play.drawKey(pen, play.limitedKeyRows(key, width, font, rows), width, height - keyHeight + small * 0.4, font);
     }
     return { ring, messages };
   };

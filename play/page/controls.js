@@ -23,8 +23,8 @@
     timeout: (pen, x, y) => pen.circle(x, y, 4, { stroke: play.colour("ink"), width: 1.5 }),
     crash: (pen, x, y) => play.cross(pen, x, y, 4, { stroke: play.colour("bad"), width: 2.5 }),
     restart: (pen, x, y) => pen.line([[x - 4, y - 5], [x + 5, y], [x - 4, y + 5]], { fill: play.colour("good") }),
-    commit: (pen, x, y) => pen.line([[x, y + 6], [x, y + 12]], { stroke: play.colour("good"), width: 2 }),
-    note: (pen, x, y) => pen.line([[x, y - 12], [x, y - 6]], { stroke: play.colour("ink"), width: 2 }),
+    commit: (pen, x, y, side = 1) => pen.line([[x, y + 6 * side], [x, y + 12 * side]], { stroke: play.colour("good"), width: 2 }),
+    note: (pen, x, y, side = -1) => pen.line([[x, y + 6 * side], [x, y + 12 * side]], { stroke: play.colour("ink"), width: 2 }),
     violation: (pen, x, y) => { pen.line([[x, y - 9], [x + 8, y + 6], [x - 8, y + 6]], { fill: play.colour("bad") }); pen.text(x, y + 4, "!", { fill: play.colour("paper"), size: 11, bold: true, align: "middle" }); },
   };
 
@@ -54,10 +54,15 @@
     const key = [width, end, play.introduced.shows, document.documentElement.dataset.theme, ...state.runs.map((r) => r.recording.link + r.recording.fingerprint)].join();
     if (key === drawn || !width) return;
     drawn = key;
-    const pen = new play.CanvasPen(canvas, width, height), margin = 10, x = (t) => margin + (t - start) / Math.max(end - start, 1) * (width - 2 * margin), step = height / state.runs.length;
+    const isPair = state.runs.length > 1, nameWidth = isPair ? Math.max(...state.runs.map((_, i) => play.textWidth(play.nameOf(i), 11))) : 0;
+    canvas.parentElement.style.setProperty("--name-width", `${nameWidth}px`);
+    const margin = 10, left = nameWidth + margin, length = width - left - margin;
+    const pen = new play.CanvasPen(canvas, width, height), x = (t) => left + (t - start) / Math.max(end - start, 1) * length, step = height / state.runs.length;
     state.runs.forEach((run, i) => {
       const y = i * step + step / 2, thick = Math.min(step * 0.5, 8);
-      pen.box(margin, y - thick / 2, width - 2 * margin, thick, { fill: play.colour("ground"), stroke: play.colour("line"), round: 3 });
+      const tickSide = isPair ? [-1, 1][i] : undefined; // away from the times between the bars
+      if (isPair) pen.text(0, y + 4, play.nameOf(i), { fill: play.colour("ink"), size: 11 });
+      pen.box(left, y - thick / 2, length, thick, { fill: play.colour("ground"), stroke: play.colour("line"), round: 3 });
       const labels = []; // where they begin and end
       run.recording.roles.forEach((turns, m) => {
         turns.forEach((turn, n) => {
@@ -65,18 +70,18 @@
           const until = n + 1 < turns.length ? turns[n + 1].at : run.recording.recorded || end;
           if (until > start && turn.at < end) pen.box(x(Math.max(turn.at, start)), y - thick / 2, x(Math.min(until, end)) - x(Math.max(turn.at, start)), thick, { fill: play.termColour(turn.term), stroke: play.colour("muted"), width: 0.75 });
           const from = x(Math.max(turn.at, start)), label = `${run.recording.servers[m]} leads`;
-          if (state.runs.length === 1 && play.shows("roles") && !labels.some(([a, b]) => from < b && from + b - a > a) && x(Math.min(until, end)) - from > play.textWidth(label, 11)) {
+          if (!isPair && play.shows("roles") && !labels.some(([a, b]) => from < b && from + b - a > a) && x(Math.min(until, end)) - from > play.textWidth(label, 11)) {
             pen.text(from, y - thick, label, { fill: play.colour("muted"), size: 11 });
             labels.push([from, from + play.textWidth(label, 11) + 4]);
           }
         });
       });
-      for (const m of play.marks(run, "")) if (shapes[m.kind] && m.at <= end && isIntroduced(m.kind)) shapes[m.kind](pen, x(m.at), y);
+      for (const m of play.marks(run, "")) if (shapes[m.kind] && m.at <= end && isIntroduced(m.kind)) shapes[m.kind](pen, x(m.at), y, tickSide);
     });
     // Times are below a single run, and between two.
-    for (const t of ticks(start, end, width / 80)) {
-      const align = x(t) < 30 ? "start" : x(t) > width - 30 ? "end" : "middle";
-      pen.text(x(t), state.runs.length > 1 ? height / 2 + 4 : height - 2, t ? play.short(t) : "0 s", { fill: play.colour("muted"), size: 11, align });
+    for (const t of ticks(start, end, (width - nameWidth) / 80)) {
+      const align = x(t) < nameWidth + 30 ? "start" : x(t) > width - 30 ? "end" : "middle";
+      pen.text(x(t), isPair ? height / 2 + 4 : height - 2, t ? play.short(t) : "0 s", { fill: play.colour("muted"), size: 11, align });
     }
   }
 

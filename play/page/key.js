@@ -1,7 +1,12 @@
 "use strict";
 // The key of a picture: symbols with what they mean, in rows.
 
-/** @typedef {{text: string, draw?: (x: number, y: number) => void}} KeyItem */
+/**
+ * @typedef {object} KeyItem
+ * @property {string} text
+ * @property {(x: number, y: number) => void} [draw]
+ * @property {number} [distance] the simulated time between the picture and the symbol's nearest occurrence
+ */
 (() => {
   /** @type {(item: KeyItem, size: number) => number} */
   const widthOf = (item, size) => play.textWidth(item.text, size) + size * (item.draw ? 2.1 : 0.8);
@@ -26,6 +31,17 @@
       used += widthOf(item, size);
     }
     return rows;
+  };
+
+  /**
+   * Is like keyRows, but omits the most distant items until the others fit, so that the key explains the visible symbols.
+   * @type {(items: KeyItem[], width: number, size: number, maxRows: number) => KeyItem[][]}
+   */
+  play.limitedKeyRows = (items, width, size, maxRows) => {
+    const nearest = items.toSorted((a, b) => (a.distance ?? 0) - (b.distance ?? 0));
+    const rows = () => play.keyRows(items.filter((item) => nearest.includes(item)), width, size);
+    while (rows().length > maxRows) nearest.pop();
+    return rows();
   };
 
   /**

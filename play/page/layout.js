@@ -18,12 +18,33 @@
     const narrow = play.narrow.matches, shown = !play.embedded && (chosen ?? (needed && (!narrow || !play.live))), selected = play.find("#selected");
     root.classList.toggle("tools-shown", shown);
     play.find("#more").ariaExpanded = String(shown);
-    if (shown && !narrow) play.find("#player aside").prepend(selected); else play.find("#actions").after(selected);
+    if (shown && !narrow) play.find("#player aside").prepend(selected); else play.find("#service-actions").before(selected);
     if (shown && !narrow) play.find("#player aside").prepend(play.find("#path")); else play.find("#times").after(play.find("#path"));
   };
   play.toggleTools = () => {
     chosen = !root.classList.contains("tools-shown");
     play.showTools(chosen);
+  };
+
+  // On a phone in portrait, two runs are taller than the screen, so their captions and actions move to a dock
+  // that stays above the time controls.
+  const stacksRuns = matchMedia("(max-width: 800px) and (min-height: 501px)");
+  /** @type {HTMLElement[]} */
+  let pairCaptions = [];
+  stacksRuns.addEventListener("change", () => play.placeCaptions(pairCaptions));
+
+  /** Places the captions of two runs in the dock or below their runs. @param {HTMLElement[]} captions is empty for a single run */
+  play.placeCaptions = (captions) => {
+    pairCaptions = captions;
+    const dock = play.find("#dock"), isDocked = captions.length > 0 && stacksRuns.matches && !play.embedded;
+    const shared = ["#problem", "#said", ...(play.live ? ["#actions"] : [])].map(play.find);
+    if (!isDocked && !dock.hidden) dock.after(...shared);
+    dock.hidden = !isDocked;
+    play.fill(dock, isDocked ? [...captions, ...shared] : []);
+    if (isDocked) return;
+    for (const [i, caption] of captions.entries()) {
+      if (!caption.isConnected) play.find("#runs").children[i].append(caption);
+    }
   };
 
   // Asking an element for its size in every frame would make the browser lay the page out twice.

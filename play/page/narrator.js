@@ -168,15 +168,26 @@
     return hasStopped ? `${violation.headline} The run has stopped.` : violation.headline;
   };
 
+  /** Returns the last event of the latest step that is not routine, if it is loaded. @type {(run: any, event: number) => number | undefined} */
+  function latestStep(run, event) {
+    for (let n = event; n > run.first && run.event(n); n--) {
+      if (!follows(run, n + 1) && !stepAt(run, n).routine) return n;
+    }
+    return undefined;
+  }
+
   /**
-   * Returns the caption of a run after an event, and whether it reports a violation.
-   * @type {(run: any, event: number, time: number, playing: boolean) => {text: string, bad?: boolean}}
+   * Returns the caption of a run after an event, and whether it reports a violation. A run that is waiting
+   * for the other run keeps the caption of its latest step.
+   * @type {(run: any, event: number, time: number, playing: boolean, isWaiting?: boolean) => {text: string, bad?: boolean}}
    */
-  play.captionOf = (run, event, time, playing) => {
+  play.captionOf = (run, event, time, playing, isWaiting = false) => {
     /** @type {RunViolation | undefined} */
     const violation = run.violationsAt(event, time).at(-1);
     const isAtEnd = event === run.recording.events;
     if (violation && (violation.event === event || isAtEnd)) return { text: play.describeViolation(run, violation, event), bad: true };
+    const kept = isWaiting && latestStep(run, event);
+    if (kept) return play.captionOf(run, kept, run.time(kept), false);
     const marks = play.marks(run, "");
     const mark = marks[play.countUntil(marks, event, (/** @type {any} */ m) => m.event) - 1];
     const situation = () => play.describeSituation(play.sceneOf(run, event, time));

@@ -26,7 +26,6 @@
       for (const s of detail.insights || []) this.insights[s.m].push(s);
       this.hasLogs = this.states.some((all) => all.some((s) => s.v.first));
       this.hasTimers = this.insights.some((all) => all.some((s) => s.deadline));
-      this.kinds = new Map(); // of its messages: each type, and its refusals
       this.flights = new Set();
       this.events.forEach((e, i) => this.follow(run, e, this.first + i, detail.sentAt || {}));
     }
@@ -35,7 +34,6 @@
     // and a message may arrive twice.
     follow(run, e, number, sentAt) {
       if (e.k !== "sent" && e.k !== "delivered" && e.k !== "dropped") return;
-      this.kinds.set(e.no ? `no ${e.n}` : e.n, { name: e.n, refusal: e.no });
       if (!run.flights.has(e.id)) run.flights.set(e.id, []);
       const same = run.flights.get(e.id);
       if (e.k === "sent") {

@@ -16,7 +16,7 @@
     if (isStepping()) return play.step.picture();
     if (play.service.shown()) return play.service.picture();
     const pen = new play.SvgPen(), runs = state.runs.length, width = 1600, column = width / runs, caption = play.captions();
-    const captions = caption.text ? [{ text: caption.text }] : state.runs.map((run, i) => play.captionOf(run, state.events[i], state.time, false));
+    const captions = caption.text ? [{ text: caption.text }] : state.runs.map((run, i) => play.captionOf(run, state.events[i], state.time, false, play.isWaiting(i)));
     const heading = play.textBlock(caption.title, width - 48, { fill: play.colour("ink"), size: 30, bold: true });
     const footers = captions.map(({ text, bad }) => play.textBlock(text, width / captions.length - 48, { fill: play.colour(bad ? "bad" : "muted"), size: 20 }));
     const tall = 500, low = runs > 1 ? 260 : 320, top = heading.height + 31;

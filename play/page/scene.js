@@ -47,7 +47,7 @@
  * @property {boolean} [routine] a heartbeat, or the answer to one
  * @property {boolean} [marked] it is selected, or the next step delivers it
  */
-/** @typedef {{text: string, name?: string, refusal?: boolean}} MessageKind */
+/** @typedef {{text: string, name?: string, refusal?: boolean, distance?: number}} MessageKind */
 /** @typedef {{vote: string, entry: string, committed: string, timer: string, match: string, next: string, term: string}} Words */
 /**
  * @typedef {object} Scene
@@ -121,14 +121,14 @@
 
   /**
    * Lists the message types for the key. Beside a lesson, these are the ones that the student has seen.
-   * @type {(run: any, event: number) => MessageKind[]}
+   * @type {(run: any, event: number, time: number) => MessageKind[]}
    */
-  function typesAt(run, event) {
+  function typesAt(run, event, time) {
     const part = run.part(event);
     if (!part || !play.shows("key")) return [];
     const { since } = play.introduced;
-    const seen = since === undefined ? [...part.kinds.values()] : [...part.flights].filter((f) => f.left <= event && !(f.end < since) && play.showsMessage(f.event));
-    return play.messageKinds(run.recording, seen);
+    const seen = since === undefined ? part.flights : [...part.flights].filter((f) => f.left <= event && !(f.end < since) && play.showsMessage(f.event));
+    return play.messageKinds(run.recording, seen, time, time);
   }
 
   /** @type {{key: unknown[], scene: Scene}[]} */
@@ -146,7 +146,7 @@
       servers: [...servers.keys()].map((m) => play.serverAt(run, m, event, time, faults)), clients: clients.length > 1 ? "clients" : clients.length ? `client ${clients[0]}` : "",
       messages: messagesAt(run, event, time), cut: setOf(run.conditionAt(time).cut), slow, unreliable: slow.size > 0 || faults.some(actsAnywhere),
       hasLogs: Boolean(part?.hasLogs) && play.shows("logs"), hasTimers: Boolean(part?.hasTimers) && play.shows("timers"),
-      types: typesAt(run, event), words: play.wordsOf(legend), recording: run.recording,
+      types: typesAt(run, event, time), words: play.wordsOf(legend), recording: run.recording,
     };
     recent = [{ key, scene }, ...recent.slice(0, 3)];
     return scene;

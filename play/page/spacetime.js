@@ -13,6 +13,12 @@
     return Math.min(Math.max((focus.start + focus.end - span) / 2, time - 0.99 * span), time - 0.01 * span);
   }
 
+  // keyRowsFor returns the number of rows in the key. It is the same throughout both runs, so that the lines stay in place.
+  function keyRowsFor(run, width, size) {
+    const itemsOf = ({ recording }) => ["rejection", ...recording.messages].map((text) => ({ text, draw() {} }));
+    return [run, ...play.state.runs].some((one) => play.keyRows(itemsOf(one), width - 4, size * 0.95).length > 1) ? 2 : 1;
+  }
+
   const frame = (width, height, run) => {
     const lanes = run.recording.servers.length + (run.recording.clients.length ? 1 : 0);
     const hasPath = Boolean(play.path.of(run)), below = (size) => size * 1.5 + (hasPath ? play.pathDrawing.heightBelow(size) : 0);
@@ -21,18 +27,24 @@
       return { lanes, size, left, top, step: (height - top - below(size)) / lanes, wide: width - left };
     }
     const rows = hasPath ? Math.max(lanes + 4, width > 600 ? 9 : 12) : lanes + 3;
-    const size = Math.min(Math.max(height / rows * 0.45, 10.5), 20) * play.type, left = size * (width > 600 ? 13 : 8.5), top = size * 3;
-    return { lanes, size, left, top, step: (height - top - below(size)) / lanes, wide: width - left };
+    const size = Math.min(Math.max(height / rows * 0.45, 10.5), 20) * play.type, left = size * (width > 600 ? 13 : 8.5);
+    const keyRows = keyRowsFor(run, width, size), top = size * (1.7 + 1.3 * keyRows);
+    return { keyRows, lanes, size, left, top, step: (height - top - below(size)) / lanes, wide: width - left };
   };
 
   play.drawSpaceTime = (pen, width, height, run, event, time, span) => {
-    const { lanes, size, left, top, step, wide } = frame(width, height, run), count = run.recording.servers.length;
+    const { keyRows, lanes, size, left, top, step, wide } = frame(width, height, run), count = run.recording.servers.length;
     const start = startOf(time, span), end = start + span, x = (t) => left + (t - start) / span * wide;
     const y = (m) => top + (Math.min(m, lanes - 1) + 0.62) * step;
     const ink = play.colour("ink"), muted = play.colour("muted"), line = play.colour("line"), paper = play.colour("paper");
     const bottom = top + lanes * step;
-    if (play.embedded) drawLessonKey(pen, run, flightsBetween(run, start, end), width, size);
-    else play.legend(pen, run, event, 4, size, width, size * 0.95);
+    const flights = flightsBetween(run, start, end);
+    if (play.embedded) {
+      drawLessonKey(pen, run, flights, width, size);
+    } else {
+      const kinds = play.messageKinds(run.recording, [...flights, ...run.part(event)?.flights ?? []], start, end), font = size * 0.95;
+      play.drawKey(pen, play.limitedKeyRows(play.messageKey(pen, run, kinds, font), width - 4, font, keyRows), width, 0, font, 4);
+    }
 
     // Time.
     const shortest = span / Math.max(Math.min(9, wide / (size * 4.6)), 1); // so that the labels have room

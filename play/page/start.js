@@ -25,15 +25,15 @@
     if (pictures.length !== state.runs.length) {
       pictures.length = 0;
       state.runs.forEach((_, i) => pictures.push({ title: play.make("h2"), views: [new play.Cluster(i), new play.Logs(i), new play.SpaceTime(i), new play.Caption(i)] }));
-      const captionOf = (p) => (pictures.length > 1 ? p.views[3].root : "");
-      play.find("#runs").replaceChildren(...pictures.map((p) => play.make("section", { class: "run" }, p.title, p.views[0].root, p.views[1].root, captionOf(p))));
+      play.find("#runs").replaceChildren(...pictures.map((p) => play.make("section", { class: "run" }, p.title, p.views[0].root, p.views[1].root)));
       play.find("#times").replaceChildren(...pictures.map((p) => p.views[2].root));
+      play.placeCaptions(pictures.length > 1 ? pictures.map((p) => p.views[3].root) : []);
     }
     state.runs.forEach((r, i) => {
       const { title, views } = pictures[i], name = play.nameOf(i);
       title.replaceChildren(play.make("b", {}, name), play.make("span", {}, `: ${play.titleOf(r)}`));
-      title.dataset.family = r.recording.family;
-      title.parentElement.ariaLabel = views[2].root.dataset.name = name;
+      title.dataset.family = views[3].root.dataset.family = r.recording.family;
+      title.parentElement.ariaLabel = views[2].root.dataset.name = views[3].root.dataset.name = name;
     });
   };
 

@@ -7,6 +7,7 @@
     time: 0, // of the cursor, in nanoseconds
     events: [], // the last event up to the cursor, of each run
     last: 0, // the run whose event the cursor has reached most recently
+    hasMoved: false, // whether the user has moved the cursor since the runs were opened
     selected: { kind: "none" }, // its run is the index of the run in which the user selected it
     playing: false,
     speed: 0, // simulated time is slower by this factor; 0 adapts it, see pace
@@ -54,7 +55,7 @@
     await Promise.all(runs.map((run, i) => run.load(found.events[i])));
     if (mine !== move) return;
     const other = state.runs !== runs;
-    Object.assign(state, found, { runs });
+    Object.assign(state, found, { runs, hasMoved: !other });
     playedFrom = play.cursor();
     if (other) play.built();
     play.redraw();
@@ -63,6 +64,12 @@
 
   // cursor returns a copy of the cursor's position.
   play.cursor = () => ({ events: [...state.events], last: state.last, time: state.time });
+
+  // isWaiting reports whether the user has moved the cursor to a step that only the other run takes.
+  play.isWaiting = (index) => {
+    const hasStep = (i) => state.runs[i].time(state.events[i]) === state.time;
+    return state.hasMoved && !state.playing && state.last !== index && hasStep(state.last) && !hasStep(index);
+  };
 
   // nameOf returns a name that distinguishes a run from the other run on the page.
   play.nameOf = (index) => {

@@ -50,14 +50,18 @@
     pen.box(x - r * 0.6, y - r * 0.2, r * 1.2, r * 0.4, { fill: play.colour("paper") });
   }
 
-  // messageKinds returns the entries of a legend for some messages. The refusal comes first, so that it always has
-  // room. It names the types that only refuse, such as Nack.
-  play.messageKinds = ({ messages: types, legend }, messages) => {
-    const has = (name, refusal) => messages.some((m) => m.name === name && Boolean(m.refusal) === refusal);
-    const kinds = types.filter((name) => has(name, false)).map((name) => ({ name, text: name }));
-    if (!messages.some((m) => m.refusal)) return kinds;
-    const own = types.filter((name) => has(name, true) && !has(name, false) && !isReply(legend, name));
-    return [{ refusal: true, text: own.length ? `rejection (${own.join(", ")})` : "rejection" }, ...kinds];
+  // messageKinds returns the entries of a legend for some messages. The refusal comes first, and names the types
+  // that only refuse, such as Nack. An entry's distance is zero if one of its messages is in flight between start and end.
+  play.messageKinds = ({ messages: types, legend }, messages, start = 0, end = Infinity) => {
+    const distances = new Map(), refusals = new Map();
+    for (const m of messages) {
+      const nearest = m.refusal ? refusals : distances, distance = Math.max((m.sent ?? start) - end, start - (m.end ?? start), 0);
+      nearest.set(m.name, Math.min(nearest.get(m.name) ?? Infinity, distance));
+    }
+    const kinds = types.filter((name) => distances.has(name)).map((name) => ({ name, text: name, distance: distances.get(name) }));
+    if (!refusals.size) return kinds;
+    const own = types.filter((name) => refusals.has(name) && !distances.has(name) && !isReply(legend, name));
+    return [{ refusal: true, text: own.length ? `rejection (${own.join(", ")})` : "rejection", distance: Math.min(...refusals.values()) }, ...kinds];
   };
 
   play.drawMessage = (pen, run, { name, refusal }, x, y, r) => {
@@ -69,17 +73,8 @@
     m.draw(pen, x, y, r, { fill: m.hollow ? play.colour("paper") : m.colour, stroke: m.hollow ? m.colour : play.colour("paper"), width: m.hollow ? 2.5 : 1 });
   };
 
-  // legend lists the most important message types near an event, in a line of some width.
-  play.legend = (pen, run, event, x, y, width, size) => {
-    const part = run.part(event);
-    for (const kind of play.messageKinds(run.recording, part ? [...part.kinds.values()] : [])) {
-      const need = play.textWidth(kind.text, size) + 2.4 * size;
-      if (x + need > width) return;
-      play.drawMessage(pen, run, kind, x + size * 0.5, y - size * 0.35, size * 0.38);
-      pen.text(x + size * 1.2, y, kind.text, { fill: play.colour("muted"), size });
-      x += need;
-    }
-  };
+  // messageKey returns the key items for some entries of messageKinds.
+  play.messageKey = (pen, run, kinds, size) => kinds.map((kind) => ({ ...kind, draw: (x, y) => play.drawMessage(pen, run, kind, x, y, size * 0.38) }));
 
   play.cross = (pen, x, y, r, s) => {
     pen.line([[x - r, y - r], [x + r, y + r]], s);

@@ -36,6 +36,21 @@ window.sceneCollisions = (scene) => [[610, 440], [460, 320], [353, 430], [382, 3
 const cutOff = `[...document.querySelectorAll("body *")].filter(e => e.checkVisibility() && e.matches("button, summary, p, h1, h2, h3, dd, dt, li, small") && e.clientWidth &&
 	(e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > innerWidth + 1 || getComputedStyle(e).overflowY === "hidden" && e.scrollHeight > e.clientHeight + 1)).map(e => e.outerHTML.slice(0, 100))`
 
+func TestServerPanelKeepsShortValuesOnOneLine(t *testing.T) {
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=346ms~vs~sandbox/paxos/1?v=7")
+	press(t, ctx, "1")
+	await(t, ctx, `play.find("aside #facts dd")`)
+	picture(t, ctx, "server-panel")
+	broken := ask[[]string](t, ctx, `[...document.querySelectorAll("#facts :is(dt, dd)")].filter((e) => {
+		const range = document.createRange();
+		range.selectNodeContents(e);
+		return range.getClientRects().length > e.textContent.split(" ").length;
+	}).map((e) => e.textContent)`)
+	if len(broken) > 0 {
+		t.Errorf("words are broken across lines: %q", broken)
+	}
+}
+
 // TestNoLabelsCollide renders runs and traces at the sizes of a projector, a lesson's player and a phone.
 func TestNoLabelsCollide(t *testing.T) {
 	const faults = "&faults=request,at=400ms,from=C1;partition,start=600ms,side=S1+S2;request,at=1s,from=C1,to=S1;crash,start=1.3s,target=S4;pause,start=1.5s,target=S2;partition,start=1.7s,side=S3"

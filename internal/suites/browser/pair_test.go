@@ -12,7 +12,7 @@ import (
 
 const (
 	// captions evaluates to the captions of two compared runs.
-	captions = `[...document.querySelectorAll("#runs .sentence")].map((line) => line.textContent)`
+	captions = `[...document.querySelectorAll(".run-caption")].map((line) => line.textContent)`
 
 	raftFailover  = "sandbox/raft/1?v=7&faults=request,at=300ms,from=C1;crash,start=400ms,target=S1"
 	paxosFailover = "sandbox/paxos/1?v=7&faults=request,at=300ms,from=C1;crash,start=400ms,target=S1"
@@ -104,8 +104,8 @@ func TestPairShowsHeadingsCaptionsAndCommands(t *testing.T) {
 			if !ask[bool](t, ctx, commandsDrawn) {
 				t.Errorf("%s, %v: the logs omit their commands", mode, size)
 			}
-			shown := ask[[]string](t, ctx, `[...document.querySelectorAll("#runs h2 b, #runs .sentence")].filter((e) => e.checkVisibility()).map((e) => e.textContent)`)
-			if len(shown) != 4 || shown[0] != "Raft" || shown[2] != "Paxos" {
+			shown := ask[[]string](t, ctx, `["#runs h2 b", ".run-caption"].flatMap((s) => [...document.querySelectorAll(s)]).filter((e) => e.checkVisibility()).map((e) => e.textContent)`)
+			if len(shown) != 4 || shown[0] != "Raft" || shown[1] != "Paxos" {
 				t.Errorf("%s, %v: unexpected headings and captions: %q", mode, size, shown)
 			}
 		}
@@ -116,6 +116,65 @@ func TestPairShowsHeadingsCaptionsAndCommands(t *testing.T) {
 		if !strings.Contains(image, withoutSpace(caption)) {
 			t.Errorf("the saved image omits the caption %q", caption)
 		}
+	}
+}
+
+// The keys of compared runs have no space for all message types of Paxos, but must name the visible types.
+func TestPairKeysNameVisibleMessages(t *testing.T) {
+	const faults = "?v=7&faults=request,at=303ms,from=C1;crash,start=509ms,target=S1"
+	ctx := visit(t, player(t)+"/#sandbox/raft/1"+faults+"&at=915.138628ms~vs~sandbox/paxos/1"+faults)
+	resize(t, ctx, 1366, 768)
+	picture(t, ctx, "pair-keys")
+	omitted := ask[[]string](t, ctx, `(async () => {
+		const { state } = play, omitted = new Set(), seen = new Set();
+		const check = (selector, i, messages, draw) => {
+			const { clientWidth, clientHeight } = document.querySelectorAll(selector)[i], pen = new play.SvgPen();
+			draw(pen, clientWidth, clientHeight, state.runs[i], state.events[i], state.time, state.span);
+			const image = pen.finish(1, 1);
+			for (const { name, refusal } of messages) {
+				seen.add(name);
+				if (!image.includes(refusal ? ">rejection" : ">" + name + "<")) omitted.add(selector + " omits " + name);
+			}
+		};
+		for (let ms = 100; ms < 1000; ms += 13) {
+			await play.seek(ms * 1e6);
+			state.runs.forEach((run, i) => {
+				const near = [...run.flights.values()].flat().filter((f) => f.sent < state.time + state.span / 3 && f.end > state.time - state.span / 2);
+				check(".cluster", i, near.filter((f) => f.sent <= state.time && f.end > state.time), play.drawCluster);
+				check(".spacetime", i, near, play.drawSpaceTime);
+			});
+		}
+		return seen.has("HeartbeatReply") ? [...omitted] : ["the runs have no HeartbeatReply"];
+	})()`, chromedp.EvalAwaitPromise)
+	if len(omitted) > 0 {
+		t.Errorf("incomplete keys: %q", omitted)
+	}
+}
+
+func TestWaitingRunKeepsItsLatestStep(t *testing.T) {
+	ctx := visitCalmly(t, player(t)+"/#"+raftFailover+"&at=290ms~vs~"+paxosFailover)
+	const waiting = `[...document.querySelectorAll(".run-caption")].map((line) => line.matches(".waiting"))`
+	if got := ask[[]bool](t, ctx, waiting); slices.Contains(got, true) {
+		t.Errorf("before the first step, the runs are waiting: %v", got)
+	}
+	latest := make(map[int]string)
+	checked := 0
+	for range 40 {
+		press(t, ctx, "]")
+		texts, run := ask[[]string](t, ctx, captions), ask[int](t, ctx, `play.state.last`)
+		latest[run] = texts[run]
+		want, ok := latest[1-run]
+		if !ok || !ask[[]bool](t, ctx, waiting)[1-run] {
+			continue
+		}
+		checked++
+		// The buttons skip repeated heartbeats, so the latest step may be one that the test has not seen.
+		if got := texts[1-run]; got != want && !strings.Contains(got, "sends a heartbeat") {
+			t.Errorf("the waiting caption changed from %q to %q", want, got)
+		}
+	}
+	if checked < 10 {
+		t.Errorf("a run was waiting in only %d steps", checked)
 	}
 }
 

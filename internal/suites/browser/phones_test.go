@@ -17,10 +17,11 @@ const layoutProblems = `(() => {
 	if (!pictures.length) return ["there is no picture"];
 	for (const picture of pictures) if (box(picture).height < 160) problems.push("a picture is " + box(picture).height + " pixels high");
 	// The smallest phones have to scroll in landscape.
-	const visible = box(shown(".transport")[0]).top - box(pictures[0]).top - scrollY;
+	const visible = box(shown("#dock, .transport")[0]).top - box(pictures[0]).top - scrollY;
 	if (innerHeight > 320 && visible < 160) problems.push("the first screen shows " + visible + " pixels of the picture");
 	const parts = shown("header, .run > h2, .run .picture, #service-view, .sentence:not(.service #said), #actions, .step-bar, .step-choices, #times, aside");
 	parts.forEach((a, i) => parts.slice(0, i).forEach((b) => {
+		if (a.closest("#dock") !== b.closest("#dock")) return; // the page scrolls behind the dock
 		const overlap = (low, high) => Math.min(box(a)[high], box(b)[high]) - Math.max(box(a)[low], box(b)[low]) > 1;
 		if (overlap("left", "right") && overlap("top", "bottom")) problems.push(name(a) + " overlaps " + name(b));
 	}));
@@ -52,6 +53,32 @@ func TestPhonesShowClusterInBothOrientations(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestPairKeepsCaptionsAndActionsOnScreen(t *testing.T) {
+	const covered = `[...document.querySelectorAll(".run-caption, #actions > button, #actions summary")].filter((e) => {
+		const { x, y, width, height } = e.getBoundingClientRect();
+		return [y + 2, y + height - 2].some((edge) => !e.contains(document.elementFromPoint(x + width / 2, edge)));
+	}).map((e) => e.textContent)`
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=346ms~vs~sandbox/paxos/1?v=7")
+	for _, phone := range phones {
+		resize(t, ctx, phone[0], phone[1])
+		for run := range 2 {
+			for _, kind := range []string{"none", "server"} {
+				do(t, ctx, evaluate(fmt.Sprintf(`document.querySelectorAll(".cluster")[%d].scrollIntoView(); play.select({kind: %q, run: %[1]d, server: 1})`, run, kind)))
+				await(t, ctx, `play.find('#actions [data-action="crash"]')`)
+				picture(t, ctx, fmt.Sprintf("dock-%d-%d-%s", phone[0], run, kind))
+				if got := ask[[]string](t, ctx, covered); len(got) > 0 {
+					t.Errorf("%v, run %d, selection %s: not visible: %q", phone, run, kind, got)
+				}
+			}
+		}
+	}
+	resize(t, ctx, 1280, 720)
+	await(t, ctx, `document.querySelectorAll(".run > .run-caption").length === 2 && play.find("#player > #actions")`)
+	resize(t, ctx, 390, 844)
+	do(t, ctx, evaluate(`location.hash = "sandbox/raft/1?v=7&at=346ms"`))
+	await(t, ctx, `!play.find(".run-caption") && play.find("#player > #said").checkVisibility() && play.find("#player > #actions")`)
 }
 
 // In landscape, there is no space above the actions for their menu.
