@@ -104,7 +104,7 @@ var entryPoints = []struct {
 		},
 	},
 	{
-		"estimate", `failed.*after the call at.*→ +\d+\s+assert.Negative.*last step: .*of raft → \d`, `\S*gap\S* `,
+		"estimate", `failed.*after the call at.*→ +\d+\s+assert.Negative.*last step: .*of Raft → \d`, `\S*gap\S* `,
 		func(t *testing.T) {
 			results := comparison.Test(t, comparison.Study{Scenario: shortScenario().WithSeeds(6), Measure: []comparison.Measure{comparison.LongestGap}})
 			assert.Negative(t, results.At(lab.Raft, comparison.LongestGap).Value)
@@ -128,11 +128,12 @@ func TestResultsOfEachEntryPoint(t *testing.T) {
 			}
 			testflags.OnlySlow(t)
 			dir := t.TempDir()
-			cmd := subprocess.Test{Artifacts: dir, Flags: []string{"-test.v"}, Env: []string{"QUORUMLAB_SLOW=", "XDG_CACHE_HOME=" + t.TempDir()}}
+			cmd := subprocess.Test{Artifacts: dir, Flags: []string{"-test.v"}, Env: []string{"QUORUMLAB_SLOW="}}
 			output, err := cmd.Run(t)
 			passes := strings.HasPrefix(c.text, "Quorumlab checks passed") || strings.HasPrefix(c.text, "expected violation")
 			assert.Equal(t, passes, err == nil, output)
-			assert.Equal(t, 1, strings.Count(output, dir)-strings.Count(output, "=== ARTIFACTS"), output)
+			otherMentions := strings.Count(output, "=== ARTIFACTS") + strings.Count(output, "To replay the shrunk run")
+			assert.Equal(t, 1, strings.Count(output, dir)-otherMentions, output)
 
 			page, err := os.ReadFile(filepath.Join(dir, "_artifacts", "index.html"))
 			require.NoError(t, err, output)

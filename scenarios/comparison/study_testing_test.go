@@ -78,11 +78,15 @@ func TestStudyRejectsANondeterministicHandler(t *testing.T) {
 
 func TestMissingMeasurementFailsTheTest(t *testing.T) {
 	r := &recordingTest{TB: t}
-	results := comparison.Test(r, comparison.Study{Scenario: lab.Scenario{Duration: 500 * time.Millisecond, Seeds: 3}})
+	tail := comparison.Percentile(99.9)
+	results := comparison.Test(r, comparison.Study{
+		Scenario: lab.Scenario{Duration: 500 * time.Millisecond, Seeds: 3},
+		Measure:  []comparison.Measure{comparison.P50, tail},
+	})
 	results.At(lab.Raft, comparison.P50)
 	require.Empty(t, r.errors)
-	results.At(lab.Raft, comparison.P99)
-	results.Verdict(comparison.P99)
+	results.At(lab.Raft, tail)
+	results.Verdict(tail)
 	assert.Len(t, r.errors, 2)
 }
 
