@@ -119,7 +119,7 @@ func readHistory(t *testing.T, h *historySlide) *historyReader {
 	placed := 0
 	for i := range r.bars {
 		bar := &r.bars[i]
-		bar.client = nameOf(bar.seen)
+		bar.client, _, _ = strings.Cut(nameOf(bar.seen), " (") // a client's additional rows are numbered
 		for _, s := range r.texts {
 			if math.Abs(s.left-bar.left) < 0.1 && s.bottom <= bar.top && s.bottom > bar.top-8 {
 				bar.text = s.text
