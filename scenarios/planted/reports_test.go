@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -255,4 +256,8 @@ func diagramOf(t *testing.T, r *lab.Result) diagramdata.Diagram {
 	_, err := lab.SequenceDiagram(300, 0, r)
 	require.NoError(t, err)
 	return capture.diagram
+}
+
+func (*diagramCapture) CheckEpisode(run *diagramdata.Run, from time.Duration) error {
+	return sequence.CheckEpisode(run, from)
 }
