@@ -59,7 +59,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 // TestGoTestCommands checks that the packages, tests and flags in the manual's go test
 // commands exist. It does not run the tests.
 func TestGoTestCommands(t *testing.T) {
-	known := regexp.MustCompile(`^-(c|json|run|bench|benchtime|short|v|race|count|failfast|timeout|tags|modfile|args|update|rewrite|artifacts|outputdir|coverpkg|seed|seeds|for|schedule|results|link|grade|skeleton|fuzz|fuzztime|histories|first-case|cases|server|default|amqp)$`)
+	known := regexp.MustCompile(`^-(c|json|run|bench|benchtime|short|v|race|count|failfast|timeout|tags|modfile|args|update|rewrite|artifacts|outputdir|coverpkg|seed|seeds|for|schedule|results|link|grade|skeleton|fuzz|fuzztime|histories|first-case|cases|server|default|reports|amqp)$`)
 	value := regexp.MustCompile(`^-(run|bench|benchtime|count|timeout|tags|modfile|outputdir|coverpkg|seed|seeds|for|schedule|results|link|fuzz|fuzztime|histories|amqp)$`)
 	for _, p := range pages(t) {
 		originals := make(map[string]string) // directories that the page asks its reader to copy

@@ -111,7 +111,10 @@
     try {
       await openChoice(mine);
     } catch (error) {
-      if (mine === choices && state.runs.length) showChoice(state.runs[0].recording); // the previous run is still shown
+      if (mine === choices && state.runs.length) { // the previous run is still shown
+        const { recording } = state.runs[0], field = play.find("#seed");
+        showChoice(document.activeElement === field ? { ...recording, seed: field.value } : recording); // let the user correct a typo
+      }
       throw error;
     }
   });

@@ -161,7 +161,7 @@
     const reason = risesFromZero ? ", which extends above a zero because the event may be rare" : "";
     const kinds = [
       { selector: ".interval", sample: shape("path", { class: "bar", d: "M4,1 h8 M8,1 V15 M4,15 h8" }), text: `95 % confidence interval${reason}` },
-      { selector: ".clipped", sample: clippedEnd(8, 17, -1), text: "interval continues beyond the axis" },
+      { selector: ".clipped", sample: clippedEnd(8, 17, -1), text: "clipped interval" },
     ];
     const shown = kinds.filter(({ selector }) => charts.some((one) => one.querySelector(selector)));
     return shown.map(({ sample, text }) => play.make("li", {}, shape("svg", { width: 16, height: 16 }, sample), text));

@@ -30,7 +30,7 @@
 
 (() => {
   // On a phone, a lower chart fits on the first screen together with its title and conclusion.
-  const height = matchMedia("(max-width: 520px)").matches ? 270 : 320;
+  const height = matchMedia("(max-width: 520px)").matches ? 260 : 320;
   const margin = { left: 52, right: 24, top: 24, bottom: 48 };
   const arrowLength = 20;
 

@@ -87,7 +87,7 @@ func TestChartShowsUncertainty(t *testing.T) {
 		{
 			"bound", "vary=loss=0%25,40%25&set=faults=crash,start=1s,end=1.9s,target=follower&measure=catch-up", `40% +[\d.]+ \(0 to \d+\) +≥`,
 			map[string]int{".interval": 3, ".clipped": 1, ".arrow": 1, ".open": 0},
-			[]string{"Raft", "Paxos", "95 % confidence interval", "interval continues beyond the axis", "at least"},
+			[]string{"Raft", "Paxos", "95 % confidence interval", "clipped interval", "at least"},
 		},
 		{
 			"open", "vary=servers=3,5&measure=p99", `3 .*†.*†.*\n +5 [^†]*\) .*†`,
