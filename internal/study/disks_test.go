@@ -12,8 +12,8 @@ import (
 
 func TestMostRequestsMustBypassDisks(t *testing.T) {
 	slow := served.SlowDisks{Start: time.Second, End: 3 * time.Second, Sync: 200 * time.Millisecond}
-	job := func(startMs, endMs time.Duration) served.Job {
-		return served.Job{Start: startMs * time.Millisecond, End: endMs * time.Millisecond, Outcome: data.OK}
+	job := func(start, end time.Duration) served.Job {
+		return served.Job{Start: start * time.Millisecond, End: end * time.Millisecond, Outcome: data.OK}
 	}
 	prompt, waiting, earlier, released := job(1500, 1510), job(1500, 1800), job(500, 510), job(2990, 3005)
 	assert.True(t, bypassDisks([]served.Job{prompt, prompt, waiting}, slow))

@@ -16,11 +16,11 @@ import (
 )
 
 var (
-	markdownParser = parser.New(parser.WithExtensions(extension.TableParser), parser.WithAutoHeadingID())
+	markdownParser = parser.New(parser.WithExtensions(extension.NewTableParser()), parser.WithAutoHeadingID())
 
 	// htmlRenderer is configured to pass raw HTML through, because the lessons use HTML to hide their
 	// solutions. This is safe because we only render our own documentation.
-	htmlRenderer = html.New(html.WithExtensions(extension.TableHTMLRenderer), html.WithUnsafe())
+	htmlRenderer = html.New(html.WithExtensions(extension.NewTableHTMLRenderer()), html.WithUnsafe())
 )
 
 // playCommand matches a command that opens a link in the player.
