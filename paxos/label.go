@@ -42,8 +42,8 @@ func (m CatchUp) Label(command func([]byte) string) string {
 
 // valueLabel formats the first of count values, followed by the number of remaining values.
 func valueLabel(first rsm.Request, count int, command func([]byte) string) string {
-	label := "no-op"
-	if len(first.Command) > 0 {
+	label := value(first)
+	if first.Client != 0 {
 		label = command(first.Command)
 	}
 	if count > 1 {

@@ -2,11 +2,32 @@ package paxos
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"quorumlab/node"
 	"quorumlab/rsm"
 )
+
+// A membership change is stored in the Command field, but the state machine cannot describe it.
+func TestLabelsDescribeOnlyClientCommands(t *testing.T) {
+	describe := func(command []byte) string { return "command " + string(command) }
+	for want, request := range map[string]rsm.Request{
+		"command a":     {Client: 1, Command: []byte("a")},
+		"members [2 3]": {Command: []byte{0, 2, 0, 3}},
+		"no-op":         {},
+	} {
+		for _, got := range []string{
+			Promise{Accepted: []Proposal{{Request: request}}}.Label(describe),
+			Accept{Requests: []rsm.Request{request}}.Label(describe),
+			CatchUp{Requests: []rsm.Request{request}}.Label(describe),
+		} {
+			if !strings.Contains(got, want) {
+				t.Errorf("the label of %v is %q, want it to contain %q", request, got, want)
+			}
+		}
+	}
+}
 
 func TestDiagramLabels(t *testing.T) {
 	describe := func(commands ...[]byte) string { return string(bytes.Join(commands, []byte("+"))) }

@@ -42,6 +42,15 @@ func (n *narrator) command(command []byte) string {
 	return cmp.Or(n.Describe(node.LogEntry{Command: string(command)}), fallback)
 }
 
+// request describes an rsm.Request within a protocol's message. A request without a client belongs to the
+// protocol, which may keep a membership change in it, so the state machine cannot describe that request.
+func (n *narrator) request(v reflect.Value) string {
+	if v.FieldByName("Client").IsZero() && !v.IsZero() {
+		return "internal entry"
+	}
+	return n.command(v.FieldByName("Command").Bytes())
+}
+
 // maxDepth limits the recursion into a message, which may contain a cycle of pointers.
 const maxDepth = 5
 
@@ -86,7 +95,7 @@ func (n *narrator) contents(v reflect.Value, depth int) string {
 	case !v.IsValid() || depth > maxDepth:
 		return "…"
 	case v.Type() == requestType:
-		return n.command(v.FieldByName("Command").Bytes())
+		return n.request(v)
 	case v.Kind() == reflect.Pointer || v.Kind() == reflect.Interface:
 		return n.contents(v.Elem(), depth+1)
 	case isList(v):
