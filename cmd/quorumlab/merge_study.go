@@ -21,7 +21,7 @@ func (f *mergeFlags) mergeStudy(c *cobra.Command, paths []string) error {
 	table, origin, err := study.Merge(paths, quorumlab.ID())
 	if origin.OtherBuild {
 		fmt.Fprintln(c.ErrOrStderr(), "These results come from a different build of quorumlab; "+runWithOtherBuild+". "+
-			"This build may produce different measurements; CHANGELOG.md lists the corrected results.")
+			"This build may produce different measurements; CHANGELOG.md lists the results to obtain again.")
 	}
 	compare := compareFlags{out: f.out, json: f.json, details: f.details, study: origin.Request}
 	if incomplete, is := errors.AsType[*study.Incomplete](err); is {
