@@ -96,7 +96,7 @@ func parseTerms(texts []string) (log exam.Log, err error) {
 	for _, text := range texts {
 		term, err := strconv.ParseUint(text, 10, 8)
 		if err != nil || term == 0 {
-			return nil, fmt.Errorf("entries: invalid value %q; want the term of each entry, such as entries=(1,1,2)", text)
+			return nil, fmt.Errorf("entries: invalid value %q; want the term of each entry, from 1 to 255, such as entries=(1,1,2)", text)
 		}
 		log = append(log, term)
 	}

@@ -72,7 +72,7 @@ func TestInvalidScriptErrors(t *testing.T) {
 		"cluster\ntimeout server=1\ndeliver from=1 to=2 nth=2": `line 3: nth is too large: the number of messages in flight from S1 to S2 is 1`,
 		"cluster\ncut servers=(1":                              `line 2: servers=( is missing its closing parenthesis; for example, use servers=(1,2)`,
 		"cluster\ncut servers=()":                              `line 2: servers is empty`,
-		"cluster\nlog server=1 term=1 entries=(x)":             `line 2: entries: invalid value "x"; want the term of each entry, such as entries=(1,1,2)`,
+		"cluster\nlog server=1 term=1 entries=(x)":             `line 2: entries: invalid value "x"; want the term of each entry, from 1 to 255, such as entries=(1,1,2)`,
 		"cluster\nlog server=1 term=1 entries=(2)":             `line 2: raft: term is 1: it must be at least the last entry's term (2)`,
 		"cluster\nstop server=1\nrequest server=1":             `line 3: server 1 is down; start it first with: start server=1`,
 		"cluster\nstart server=1":                              `line 2: server 1 is already running`,
