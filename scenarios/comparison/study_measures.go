@@ -24,8 +24,9 @@ var (
 	// Throughput is the number of commands completed per second.
 	Throughput = study.Throughput
 	// Availability is the percentage of time that is not part of an outage. An outage is a period
-	// of at least 100 ms in which no client can reach a working leader, or in which clients wait
-	// without any response. The value is NaN if the requests are too sparse to measure an outage.
+	// of at least 100 ms in which no client can reach a working leader, the disks are stuck, or
+	// clients wait without any response. The value is NaN if the requests are too sparse to measure
+	// an outage.
 	Availability = study.Availability
 	// Answered is the percentage of requests that receive a response, not counting rejections.
 	Answered = study.Answered
