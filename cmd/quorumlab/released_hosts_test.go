@@ -3,9 +3,12 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"log/slog"
+	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,11 +17,16 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"quorumlab/internal/server"
+	"quorumlab/internal/server/vhost"
 	"quorumlab/internal/testing/testflags"
+	"quorumlab/mq"
+	"quorumlab/mq/front"
 )
 
 // This file writes and checks data directories with virtual hosts. Since release 0.17, the commands that
 // change a host are stored together with conditions, so the log must contain those commands too.
+// Since release 0.18, each new host also has an ID.
 
 // The names of the saved virtual hosts.
 const (
@@ -47,6 +55,9 @@ func TestWriteDataFoldersWithHosts(t *testing.T) {
 		writeHosts(t, p)
 		_, definitions := p.request("GET", "/api/definitions", "")
 		p.stop()
+		ids, err := json.Marshal(hostIDs(t, dir, protocol))
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "host-ids.json"), ids, 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "definitions.json"), []byte(definitions), 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "stopped"), fmt.Appendln(nil, time.Now().UnixNano()), 0o600))
 		pack(t, dir, filepath.Join(files, protocol+"-data.tar.gz"))
@@ -105,21 +116,57 @@ func rejectOrder(t *testing.T, c amqpClient) {
 func TestReleasedVirtualHosts(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range []string{"raft", "paxos"} {
-		t.Run(protocol, func(t *testing.T) {
+		t.Run("0.17/"+protocol, func(t *testing.T) {
 			t.Parallel()
-			dir := unpackDataDir(t, release017+"/hosts", protocol, 0)
-			requireHostsInSnapshotAndLog(t, dir, protocol)
-			p := serveDataDir(t, dir, protocol)
-			p.dial().publish("", "filler", "", nil) // once this returns, the server has applied its log
-			_, definitions := p.request("GET", "/api/definitions", "")
-			requireKept(t, filepath.Join(dir, "definitions.json"), json.RawMessage(definitions))
-			for _, host := range filledHosts {
-				checkFilledHost(t, p.dialHost(host), host)
-			}
-			checkDeletedHosts(t, p)
-			p.stop()
+			checkHosts(t, unpackDataDir(t, release017+"/hosts", protocol, 0), protocol)
+		})
+		t.Run("0.18/"+protocol, func(t *testing.T) {
+			t.Parallel()
+			dir := unpackDataDir(t, release018+"/hosts", protocol, 0)
+			var ids map[string]string
+			readJSON(t, filepath.Join(dir, "host-ids.json"), &ids)
+			require.ElementsMatch(t, []string{hostInSnapshot, hostInLog, recreatedHost}, slices.Collect(maps.Keys(ids)))
+			assert.Equal(t, ids, hostIDs(t, dir, protocol))
+			checkHosts(t, dir, protocol)
 		})
 	}
+}
+
+// checkHosts checks the data written by writeHosts.
+func checkHosts(t *testing.T, dir, protocol string) {
+	requireHostsInSnapshotAndLog(t, dir, protocol)
+	p := serveDataDir(t, dir, protocol)
+	p.dial().publish("", "filler", "", nil) // once this returns, the server has applied its log
+	_, definitions := p.request("GET", "/api/definitions", "")
+	requireKept(t, filepath.Join(dir, "definitions.json"), json.RawMessage(definitions))
+	for _, host := range filledHosts {
+		checkFilledHost(t, p.dialHost(host), host)
+	}
+	checkDeletedHosts(t, p)
+	p.stop()
+}
+
+// hostIDs returns the stored ID of each virtual host that has an ID. No client protocol reveals the IDs,
+// so hostIDs starts the servers in this process, on a copy of their directory.
+func hostIDs(t *testing.T, dir, protocol string) map[string]string {
+	copied := t.TempDir()
+	require.NoError(t, os.CopyFS(copied, os.DirFS(filepath.Join(dir, protocol))))
+	s, err := server.Start(t.Context(), server.Config{
+		Dir: copied, Protocol: protocol, Log: slog.New(slog.DiscardHandler),
+		Simulation: new(server.Simulation), // preserves this process's garbage collector settings
+	})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Stop()) }()
+
+	found, err := front.Ask(s.Queue(), mq.FindValues{Filter: "#"})
+	require.NoError(t, err)
+	ids := make(map[string]string)
+	for _, v := range found.Values {
+		if host, _ := vhost.Split(v.Name); v.Name == host.Marker() {
+			ids[string(host)] = string(v.Value)
+		}
+	}
+	return ids
 }
 
 // requireHostsInSnapshotAndLog checks that each server must both load its snapshot and replay its

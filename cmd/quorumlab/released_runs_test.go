@@ -141,7 +141,7 @@ var translatedLinks = map[string]string{
 }
 
 func builtInRunFiles(t *testing.T) []string {
-	return releasedFiles(t, "runs.jsonl", release05, release06, release07, release08, release09, release010, release015, release016, release017)
+	return releasedFiles(t, "runs.jsonl", release05, release06, release07, release08, release09, release010, release015, release016, release017, release018)
 }
 
 // forReleasedRuns starts a subtest for each line of the files.

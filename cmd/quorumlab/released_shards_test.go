@@ -166,6 +166,15 @@ func TestReleasedStudyShardsMerge(t *testing.T) {
 	checkReleasedStudy(t, release016, "traffic")      // varies snapshot-keep, and has the divisors of the traffic metrics
 	checkReleasedStudy(t, release016, "outage")       // has an availability and a timeline
 	checkReleasedStudy(t, release017, "availability") // has runs without a leader, and runs with too few requests
+	checkReleasedStudy(t, release018, "catch-up")     // has event times, and runs that state why they have no value
+}
+
+// Release 0.17 counted each message without a Size method as 64 bytes. Such a study is now rejected, but
+// its saved shards must still merge.
+func TestReleasedBytesOfUnsizedMessagesAreWithheld(t *testing.T) {
+	out := mustCall(t, exitOK, "merge --out "+t.TempDir()+" "+releasedShards(release017, "unsized"))
+	assert.Regexp(t, `bytes per command\s+Synod\s+unknown message sizes`, out)
+	assert.Regexp(t, `messages per command\s+Synod\s+0\.55 `, out)
 }
 
 // Release 0.16 found no clear dip in these runs, although it saved their waits for a new leader.
@@ -203,13 +212,18 @@ func TestReleasedStudyKeepsDefaultSeeds(t *testing.T) {
 	assert.Contains(t, out, "79 more shards are missing") // follows the first 20
 }
 
-// A Go test wrote this file with -results. Its empty Schedule disabled the automatic faults.
-func TestReleasedResultsWithoutAutomaticFaults(t *testing.T) {
-	path := release016 + "/handler-results.jsonl"
-	var got any
-	callJSON(t, exitOK, &got, "merge", path)
-	requireFields(t, jsonLines(t, release016+"/handler-merged.json")[0], got, path)
-	assert.Contains(t, mustCall(t, exitOK, "merge "+path), "automatic faults were off")
+// Tests of consumer handlers wrote these files with -results.
+func TestReleasedHandlerResults(t *testing.T) {
+	for dir, want := range map[string]string{
+		release016: "automatic faults were off",                      // the test had an empty Schedule
+		release018: "1 had all the automatic faults, 1 had a sample", // a handler was idle in the remaining run
+	} {
+		path := dir + "/handler-results.jsonl"
+		var got any
+		callJSON(t, exitOK, &got, "merge", path)
+		requireFields(t, jsonLines(t, dir+"/handler-merged.json")[0], got, path)
+		assert.Contains(t, mustCall(t, exitOK, "merge "+path), want)
+	}
 }
 
 // Only the build that wrote the other shards can run a missing shard, so its command must keep the

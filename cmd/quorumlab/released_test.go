@@ -43,6 +43,8 @@ const (
 	release016 = released + "/0.16"
 	// release017 contains files written by release 0.17.
 	release017 = released + "/0.17"
+	// release018 contains files written by release 0.18.
+	release018 = released + "/0.18"
 )
 
 // releasedFiles returns the files in dirs that match pattern. Each directory must have a match.

@@ -14,7 +14,7 @@ import (
 	"quorumlab/sim"
 )
 
-// This file reads the files that users' tests wrote with releases 0.6 to 0.17.
+// This file reads the files that users' tests wrote with releases 0.6 to 0.18.
 
 // The expectation's time limit is shorter than an election, so the replay must still fail.
 func TestReleasedReplayOfExpectation(t *testing.T) {
@@ -76,6 +76,14 @@ func TestReleasedReplayOfCallTimeout(t *testing.T) {
 	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 2}, consumer)
 	s.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
 	requireFailedExpectation(t, release017+"/call-timeout-replay.json", s, "raft")
+}
+
+// The handler drops a message only if calls fail for two different messages, which requires an outage.
+func TestReleasedReplayOfOutage(t *testing.T) {
+	consumer := lab.Consumer{Queue: "orders"}.Handle(dropAfterAnotherMessageFails)
+	s := lab.Queues{"orders": {Lease: time.Second}}.Scenario(lab.Producer{Queue: "orders", Rate: 2}, consumer)
+	s.Expect = []lab.Expectation{lab.ExactlyOnce("orders", "charge")}
+	requireFailedExpectation(t, release018+"/outage-replay.json", s, "raft")
 }
 
 // TestReleasedReplayOfFailedJobsAndCalls covers each way in which a job or one of its calls can fail.
@@ -202,5 +210,16 @@ func saveAfterAcknowledging(job *lab.Job) {
 func chargeAndShip(job *lab.Job) {
 	job.Effect("charge")
 	job.Effect("ship")
+	job.Acknowledge()
+}
+
+//line shop_test.go:70
+func dropAfterAnotherMessageFails(job *lab.Job) {
+	if err := job.Try(func() { job.EffectOnce("charge", job.Text) }); err != nil {
+		if first := job.Get("first failure"); first == "" || first == job.Text {
+			job.Set("first failure", job.Text)
+			return
+		}
+	}
 	job.Acknowledge()
 }

@@ -59,7 +59,11 @@ func TestReleasedTraces(t *testing.T) {
 // TestReleasedStepLinks opens step mode links as the player does. A link keeps its commands and its
 // step, and either produces the saved trace or has a note that it may not.
 func TestReleasedStepLinks(t *testing.T) {
-	for _, line := range slices.Concat(linesOf(t, release016+"/step-links.jsonl"), linesOf(t, release017+"/step-links.jsonl")) {
+	var lines []string
+	for _, path := range releasedFiles(t, "step-links.jsonl", release016, release017, release018) {
+		lines = append(lines, linesOf(t, path)...)
+	}
+	for _, line := range lines {
 		var saved struct {
 			Link, Protocol, Trace string
 			At                    int

@@ -52,7 +52,7 @@ func FuzzReadPart(f *testing.F) {
 func TestReleasedShardsAreReadInFull(t *testing.T) {
 	for _, job := range []string{
 		"0.8/backlog", "0.8/dead-letters", "0.8/span", "0.8/timeline", "0.9/timing", "0.10/labels", "0.15/study", "0.15/retired",
-		"0.16/traffic", "0.16/outage", "0.17/availability",
+		"0.16/traffic", "0.16/outage", "0.17/availability", "0.17/unsized", "0.18/catch-up",
 	} {
 		for _, name := range []string{job + "-1.jsonl", job + "-2.jsonl"} {
 			t.Run(name, func(t *testing.T) {

@@ -61,7 +61,7 @@ func headings(page string) []string {
 // read in full, and remain on the page.
 func TestReleasedFragments(t *testing.T) {
 	root := t.TempDir()
-	for _, release := range []string{"0.9", "0.10", "0.15", "0.17"} {
+	for _, release := range []string{"0.9", "0.10", "0.15", "0.17", "0.18"} {
 		saved := os.DirFS("../../released/testdata/" + release + "/results-page")
 		require.NoError(t, os.CopyFS(filepath.Join(root, ".quorumlab-results"), saved))
 	}
@@ -88,7 +88,7 @@ func TestReleasedFragments(t *testing.T) {
 		"TestAssertion failed", "TestDrop failed", "TestExpected expected violation occurred",
 		"TestNew passed", "TestScript passed", "TestStudy passed",
 		"TestRecovery passed", "TestStaleRead expected violation occurred", "TestConsumer passed",
-		"TestAutomaticFaults passed",
+		"TestAutomaticFaults passed", "TestLeaderCrash passed",
 	}, headings(page))
 	for line := range strings.Lines(strings.Join(texts, "\n")) {
 		assert.Contains(t, page, html.EscapeString(strings.TrimSpace(line)))
