@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"quorumlab/internal/checkers/effects"
-	"quorumlab/internal/text/names"
 	"quorumlab/mq"
 )
 
@@ -90,7 +89,11 @@ func (r *receiver) describeBacklog(published time.Duration) string {
 	if waited < r.notableWait() || earlier <= first {
 		return ""
 	}
-	return fmt.Sprintf(", %v after it was published and behind %s", rounded(waited), names.Count(earlier-first, "other message"))
+	others := fmt.Sprintf("%d other deliveries", earlier-first) // which may all be of one message
+	if earlier-first == 1 {
+		others = "1 other delivery"
+	}
+	return fmt.Sprintf(", %v after it was published and behind %s", rounded(waited), others)
 }
 
 // describeConsumers returns a clause that explains what is keeping the consumers of a queue from
