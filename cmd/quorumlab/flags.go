@@ -130,6 +130,7 @@ func (f *artifactFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.trace, "trace", false, "also write an event log as JSON Lines and in ShiViz and Perfetto formats; requires --out")
 	f.at.at = &f.window.At
 	c.Flags().Var(&f.at, "at", "`POSITION` to show in the space-time diagram, and from which the sequence diagram looks for an episode: a virtual time, or a name such as election:2, crash, fault:2 or end:2 (default: the violation, or else the first fault)")
+	c.Flags().Lookup("at").DefValue = "" // otherwise the help also shows the default as 0s
 	c.Flags().DurationVar(&f.window.Length, "window", 0, "length of virtual time to show in the space-time diagram (default: as much as fits)")
 }
 
