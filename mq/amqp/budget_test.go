@@ -124,6 +124,37 @@ func TestTransactionsShareOneLimit(t *testing.T) {
 	})
 }
 
+// A client may publish on another channel as soon as it receives commit-ok, so the commit must release its
+// bytes before it responds. A pending ack keeps the commit from responding while we check this.
+func TestCommitReleasesLimitBeforeResponding(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const length = 300 << 10
+		large := client.Publishing{Body: make([]byte, length)}
+		b := budget.New(8 << 20)
+		b.TransactionBytes = 2 * length
+		c, err := simulateWith(t, &slowQueue{Queue: broker.NewMemory()}, b).connect()
+		require.NoError(t, err)
+		first, second := open(t, c), open(t, c)
+		declare(t, first, "q", nil)
+		publish(t, first, "", "q", text("a"))
+		require.NoError(t, first.Tx())
+		require.NoError(t, second.Tx())
+		delivery, found, err := first.Get("q", false)
+		require.NoError(t, err)
+		require.True(t, found)
+		require.NoError(t, delivery.Ack(false))
+		publish(t, first, "", "q", large)
+
+		committed := make(chan error, 1)
+		go func() { committed <- first.TxCommit() }()
+		time.Sleep(commandLatency + commandLatency/2)
+		require.Empty(t, committed, "the commit must still be waiting for its ack")
+		publish(t, second, "", "q", large)
+		assert.NoError(t, second.TxCommit())
+		assert.NoError(t, <-committed)
+	})
+}
+
 func TestQueueExchangeAndBindingLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		q, b := broker.NewMemory(), budget.New(budget.DefaultMemory)
