@@ -44,7 +44,7 @@ func TestCommandsArePortable(t *testing.T) {
 			t.Errorf(`%s:%d: %s: use single quotes and no comment, or write above it that it is for "bash or zsh"`, c.Page, c.Line, c.Text)
 		}
 	}
-	for _, line := range []string{"go test # all", "A=1 go test", "go test -test.run X", "play a?v=7", `go test "$X"`, `x '{"a":1}'`, "a && b"} {
+	for _, line := range []string{"go test # all", "A=1 go test", "go test -test.run X", "play a?v=8", `go test "$X"`, `x '{"a":1}'`, "a && b"} {
 		assert.False(t, docs.IsPortable(line), line)
 	}
 }

@@ -41,7 +41,7 @@ func TestActionsPreserveEarlierEventsInEveryRun(t *testing.T) {
 // checkEarlierEventsUnchanged performs each action in one of five runs, or in all of them if inAll is set.
 func checkEarlierEventsUnchanged(t *testing.T, inAll bool) {
 	var e Engine
-	links := []string{"steady/raft/7?v=7", "swarm/raft/3?v=7", "swarm/paxos/4?v=7", "queue-steady/raft/1?v=7", "duels/synod/2?v=7"}
+	links := []string{"steady/raft/7?v=8", "swarm/raft/3?v=8", "swarm/paxos/4?v=8", "queue-steady/raft/1?v=8", "duels/synod/2?v=8"}
 	for number, link := range links {
 		before := call[recording.Recording](t, &e, "run", map[string]string{"link": link})
 		for i, a := range actions {
@@ -78,7 +78,7 @@ func (e *Engine) kept(t *testing.T, link string) *recording.Run {
 func TestSavedFilesReproduceRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	for _, link := range []string{"leader-crash/raft/7?v=7", "swarm/raft/3?v=7", "swarm/paxos/4?v=7"} {
+	for _, link := range []string{"leader-crash/raft/7?v=8", "swarm/raft/3?v=8", "swarm/paxos/4?v=8"} {
 		r := call[recording.Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
 		r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 1500 * time.Millisecond, request{Kind: "restart", Server: 1}})
 		s, err := lab.ByName(r.Scenario)
@@ -108,7 +108,7 @@ func TestSavedFilesReproduceRun(t *testing.T) {
 func TestRestartActionEndsCrashFault(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	const link = "steady/raft/1?v=7"
+	const link = "steady/raft/1?v=8"
 	r := call[recording.Recording](t, &e, "act", actArguments{link, time.Second, request{Kind: "crash", Server: 1}})
 	r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 2 * time.Second, request{Kind: "restart", Server: 1}})
 	up := func(r recording.Recording) (changes []string) {
@@ -127,16 +127,16 @@ func TestRestartActionEndsCrashFault(t *testing.T) {
 	r = call[recording.Recording](t, &e, "remove", map[string]any{"link": r.Link, "index": 1})
 	assert.Equal(t, link, strings.Split(r.Link, "&")[0])
 	assert.Empty(t, r.Faults)
-	_, err := e.Call("remove", []byte(`{"link":"leader-crash/raft/7?v=7","index":1}`))
+	_, err := e.Call("remove", []byte(`{"link":"leader-crash/raft/7?v=8","index":1}`))
 	assert.ErrorContains(t, err, "only faults that you added can be removed")
 }
 
 func TestRecordedFaultsListAffectedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[recording.Recording](t, &e, "act", actArguments{"steady/raft/1?v=7", time.Second, request{Kind: "cut", Server: 1, Peer: 2, OneWay: true}})
+	r := call[recording.Recording](t, &e, "act", actArguments{"steady/raft/1?v=8", time.Second, request{Kind: "cut", Server: 1, Peer: 2, OneWay: true}})
 	assert.Equal(t, [][2]int{{1, 2}}, r.Faults[0].Links)
-	r = call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=7&faults=partition,start=1s,end=2s,side=S1+S2+S3+S4"})
+	r = call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=8&faults=partition,start=1s,end=2s,side=S1+S2+S3+S4"})
 	assert.Equal(t, [][2]int{{0, 4}, {1, 4}, {2, 4}, {3, 4}, {4, 0}, {4, 1}, {4, 2}, {4, 3}}, r.Faults[0].Links)
 }
 
@@ -148,7 +148,7 @@ func TestOnlyCutLinksAreDrawnAsPartitions(t *testing.T) {
 		"partition,side=S4": true, "slow-network,target=S4,latency=25ms": false, "echo,probability=0.1,delay=25ms": false,
 	} {
 		var e Engine
-		r := call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=7&faults=" + fault + ",start=1s,end=2s"})
+		r := call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=8&faults=" + fault + ",start=1s,end=2s"})
 		assert.NotEmpty(t, r.Faults[0].Links, fault)
 		assert.Equal(t, isWall, !r.Faults[0].ByType, fault)
 	}
@@ -157,7 +157,7 @@ func TestOnlyCutLinksAreDrawnAsPartitions(t *testing.T) {
 func TestRecordedRecoveryListsRepairedLinks(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[recording.Recording](t, &e, "act", actArguments{"steady/raft/1?v=7", time.Second, request{Kind: "cut", Server: 1, Peer: 2}})
+	r := call[recording.Recording](t, &e, "act", actArguments{"steady/raft/1?v=8", time.Second, request{Kind: "cut", Server: 1, Peer: 2}})
 	r = call[recording.Recording](t, &e, "act", actArguments{r.Link, 2 * time.Second, request{Kind: "heal", Server: 2, Peer: 1, OneWay: true}})
 	assert.Equal(t, sim.PartLinks, r.Faults[1].Repairs)
 	assert.Equal(t, [][2]int{{2, 1}}, r.Faults[1].Links)
@@ -170,7 +170,7 @@ func TestPlayground(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, protocol := range []string{"raft", "paxos"} {
 		var e Engine
-		r := call[recording.Recording](t, &e, "run", map[string]string{"link": "playground/" + protocol + "/1?v=7"})
+		r := call[recording.Recording](t, &e, "run", map[string]string{"link": "playground/" + protocol + "/1?v=8"})
 		require.Equal(t, "ok", r.Verdict, r.Failure)
 		assert.Less(t, r.Events, uint64(10_000))
 		ask := request{Kind: "request", Server: len(r.Servers)}
@@ -205,7 +205,7 @@ func TestPlayground(t *testing.T) {
 func TestRecordedPartitionIncludesLinksOfLeader(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=7&faults=partition,start=1s,end=2s,side=leader"})
+	r := call[recording.Recording](t, &e, "run", map[string]string{"link": "steady/raft/1?v=8&faults=partition,start=1s,end=2s,side=leader"})
 	leader := -1
 	for server, turns := range r.Roles {
 		for _, turn := range turns {
@@ -221,7 +221,7 @@ func TestRecordedPartitionIncludesLinksOfLeader(t *testing.T) {
 }
 
 func TestStoppedRunRejectsLaterActions(t *testing.T) {
-	const link = "sandbox/raft/1?v=7&faults=wipe,start=301ms,end=801ms,target=S2"
+	const link = "sandbox/raft/1?v=8&faults=wipe,start=301ms,end=801ms,target=S2"
 	act := func(at time.Duration) error {
 		_, err := new(Engine).Call("act", fmt.Appendf(nil, `{"link": %q, "at": %d, "action": {"kind": "request", "server": 5}}`, link, at))
 		return err

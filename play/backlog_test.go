@@ -45,7 +45,7 @@ func (f lessonFigure) link(t *testing.T, moved ...string) string {
 		}
 		set = append(set, setting)
 	}
-	return "queue-simple/alone/50?v=7&set=" + strings.Join(set, ";") + faults
+	return "queue-simple/alone/50?v=8&set=" + strings.Join(set, ";") + faults
 }
 
 func (b *backlog) at(seconds int) backlogSample {
@@ -150,10 +150,10 @@ func TestBacklogLessonChallenge(t *testing.T) {
 
 func TestBacklogRejectsInvalidLinks(t *testing.T) {
 	for link, want := range map[string]string{
-		"steady/raft/1?v=7":                          "want a queue-simple run",
-		"queue-simple/alone/1?v=7&set=duration=1h":   "at most 2m0s",
-		"queue-simple/alone/1?v=7&set=overflow=drop": "also set queue-limit",
-		"queue-simple/alone/1?v=7&set=burst=-1":      "burst: ",
+		"steady/raft/1?v=8":                          "want a queue-simple run",
+		"queue-simple/alone/1?v=8&set=duration=1h":   "at most 2m0s",
+		"queue-simple/alone/1?v=8&set=overflow=drop": "also set queue-limit",
+		"queue-simple/alone/1?v=8&set=burst=-1":      "burst: ",
 	} {
 		_, err := (&Engine{}).Call("backlog", fmt.Appendf(nil, `{"link":%q}`, link))
 		assert.ErrorContains(t, err, want, link)

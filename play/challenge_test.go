@@ -22,14 +22,14 @@ type solution struct {
 }
 
 const (
-	inRaft   = "sandbox/raft/1?v=7&at=19s&faults="
-	inPaxos  = "sandbox/paxos/1?v=7&at=19s&faults="
-	inBackup = "sandbox-reads/backup/1?v=7&at=19s&faults="
-	inReads  = "sandbox-reads/raft/1?v=7&at=19s&faults="
-	inQueue  = "queue-sandbox/raft/1?v=7&at=50s&faults="
-	inAMQP   = "queue-playground/raft/1?v=7&at=50s&faults="
-	inMQTT   = "mqtt-playground/mqtt/1?v=7&at=50s&faults="
-	inLog    = "log-playground/insync/1?v=7&at=50s&faults="
+	inRaft   = "sandbox/raft/1?v=8&at=19s&faults="
+	inPaxos  = "sandbox/paxos/1?v=8&at=19s&faults="
+	inBackup = "sandbox-reads/backup/1?v=8&at=19s&faults="
+	inReads  = "sandbox-reads/raft/1?v=8&at=19s&faults="
+	inQueue  = "queue-sandbox/raft/1?v=8&at=50s&faults="
+	inAMQP   = "queue-playground/raft/1?v=8&at=50s&faults="
+	inMQTT   = "mqtt-playground/mqtt/1?v=8&at=50s&faults="
+	inLog    = "log-playground/insync/1?v=8&at=50s&faults="
 
 	bothProposers = "step/synod/-1/cluster+n=5+proposers=2;"
 	onlyS3HasA    = "deliver+from=1+to=3;deliver+from=1+to=4;deliver+from=3+to=1;deliver+from=4+to=1;deliver+from=1+to=3;"
@@ -172,9 +172,9 @@ func TestPaxosChallengeExplainsMistimedAttempt(t *testing.T) {
 // A hint describes the run up to the time shown, although the engine knows how the run continues.
 func TestHintsIgnoreLaterEvents(t *testing.T) {
 	const (
-		write     = "sandbox-reads/backup/1?v=7&faults=request,at=301ms,from=C1,to=S1&at="
-		failover  = "sandbox/paxos/1?v=7&faults=request,at=400ms,from=C1;crash,start=700ms,target=S1&at="
-		published = "queue-sandbox/raft/1?v=7&faults=action,at=1s,target=C1,do=publish&at="
+		write     = "sandbox-reads/backup/1?v=8&faults=request,at=301ms,from=C1,to=S1&at="
+		failover  = "sandbox/paxos/1?v=8&faults=request,at=400ms,from=C1;crash,start=700ms,target=S1&at="
+		published = "queue-sandbox/raft/1?v=8&faults=action,at=1s,target=C1,do=publish&at="
 	)
 	for _, c := range []struct{ challenge, link, want string }{
 		{"what-is-correct", write + "301ms", "No write has been acknowledged."},
@@ -183,7 +183,7 @@ func TestHintsIgnoreLaterEvents(t *testing.T) {
 		{"paxos", failover + "2s", "No server has started an election"},
 		{"a-queue", published + "900ms", noMessage},
 		{"a-queue", published + "9s", "processed twice"},
-		{"raft", "sandbox/raft/1?v=7&faults=request,at=400ms,from=C1;crash,start=500ms,target=S1&at=510ms", "No new leader has been elected"},
+		{"raft", "sandbox/raft/1?v=8&faults=request,at=400ms,from=C1;crash,start=500ms,target=S1&at=510ms", "No new leader has been elected"},
 	} {
 		assert.Contains(t, judge(t, c.challenge, c.link).Text, c.want, c.link)
 	}

@@ -21,7 +21,7 @@ func counterpartOfLink(t *testing.T, link, protocol string) counterpart {
 }
 
 func TestCounterpartTranslatesOrReportsEverything(t *testing.T) {
-	const raft, paxos = "sandbox/raft/3?v=7&set=duration=1s", "sandbox/paxos/3?v=7&set=duration=1s"
+	const raft, paxos = "sandbox/raft/3?v=8&set=duration=1s", "sandbox/paxos/3?v=8&set=duration=1s"
 	for name, c := range map[string]struct{ link, protocol, want, omitted string }{
 		"crash": {
 			raft + ";servers=3&faults=crash,start=400ms,target=S3", "paxos",

@@ -224,22 +224,22 @@ var longRuns = []struct {
 	lesson, link string
 	claims       []claim
 }{
-	{"02-a-bad-network", "lossy/raft/1?v=7&at=500ms", []claim{
+	{"02-a-bad-network", "lossy/raft/1?v=8&at=500ms", []claim{
 		says("From 1 s to 8 s in this run, one message in ten is lost", "!✗", `^1(\.0*)?s .*fault began`, "✗", `^8(\.0*)?s .*fault ended`, "!✗"),
 	}},
-	{"06-raft", "rolling-restart/raft/1?v=7", []claim{
+	{"06-raft", "rolling-restart/raft/1?v=8", []claim{
 		says("When a follower crashes", "crashed", "started", "crashed"),
 		says("When the leader crashes, responses stop until a new leader is elected.", "crashed", "became leader"),
 	}},
-	{"08-cut-off", "minority-partition/raft/1?v=7&at=fault", []claim{
+	{"08-cut-off", "minority-partition/raft/1?v=8&at=fault", []claim{
 		says("In the first band, both servers are followers", "!became leader", "fault ended", "fault began", "became leader", "fault ended"),
 	}},
-	{"08-cut-off", "majority-partition/raft/1?v=7&at=fault", []claim{
+	{"08-cut-off", "majority-partition/raft/1?v=8&at=fault", []claim{
 		says("During the four-second partition, no operation completes.", "fault began", `!: ok .* after \d\d+ms`, "fault ended"),
 		says("If a client gives up before the network heals", "fault began", ": unknown", "fault ended"),
 		says("The operations that are still pending can succeed afterwards.", "fault ended", `: ok .* after [1-3]\.\d+s`),
 	}},
-	{"q3-a-replicated-queue", "queue-failover/raft/1?v=7", []claim{
+	{"q3-a-replicated-queue", "queue-failover/raft/1?v=8", []claim{
 		says("the leader crashes and restarts. Later, the leader is partitioned", "crashed", "became leader", "started", "fault began.*partitioned from", "became leader", "verdict: ok"),
 	}},
 }

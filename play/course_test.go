@@ -385,25 +385,25 @@ func TestStaleReadHasPlainDescriptions(t *testing.T) {
 }
 
 // In lateCandidate, S2 is missing a chosen command and starts an election, but loses it to S4.
-const lateCandidate = "sandbox/paxos/1?v=7&at=9s&faults=crash,start=391ms,end=659ms,target=S2;request,at=392ms,from=C1;" +
+const lateCandidate = "sandbox/paxos/1?v=8&at=9s&faults=crash,start=391ms,end=659ms,target=S2;request,at=392ms,from=C1;" +
 	"crash,start=460ms,target=S1;expiry,at=660ms,target=S2"
 
 // nearMisses lists the attempts that each challenge must reject.
 var nearMisses = map[string][]string{
 	"one-message": {
-		"sandbox/raft/1?v=7&at=9s&faults=crash,start=390ms,target=S5;request,at=400ms,from=C1",
-		"sandbox/raft/1?v=7&at=9s&faults=crash,start=390ms,target=S3+S4+S5;request,at=400ms,from=C1",
+		"sandbox/raft/1?v=8&at=9s&faults=crash,start=390ms,target=S5;request,at=400ms,from=C1",
+		"sandbox/raft/1?v=8&at=9s&faults=crash,start=390ms,target=S3+S4+S5;request,at=400ms,from=C1",
 	},
-	"a-bad-network":   {"sandbox/raft/1?v=7&at=9s&faults=request,at=400ms,from=C1;request,at=600ms,from=C1;request,at=800ms,from=C1"},
-	"what-is-correct": {"sandbox-reads/backup/1?v=7&at=9s&faults=request,at=100ms,from=C1,to=S1;request,at=400ms,from=C1,to=S1"},
-	"a-leader":        {"sandbox/raft/1?v=7&at=9s&faults=partition,start=400ms,side=S5"},
-	"raft":            {"sandbox/raft/1?v=7&at=9s&faults=request,at=400ms,from=C1;crash,start=600ms,end=1s,target=all"},
+	"a-bad-network":   {"sandbox/raft/1?v=8&at=9s&faults=request,at=400ms,from=C1;request,at=600ms,from=C1;request,at=800ms,from=C1"},
+	"what-is-correct": {"sandbox-reads/backup/1?v=8&at=9s&faults=request,at=100ms,from=C1,to=S1;request,at=400ms,from=C1,to=S1"},
+	"a-leader":        {"sandbox/raft/1?v=8&at=9s&faults=partition,start=400ms,side=S5"},
+	"raft":            {"sandbox/raft/1?v=8&at=9s&faults=request,at=400ms,from=C1;crash,start=600ms,end=1s,target=all"},
 	"paxos": {
 		lateCandidate,
-		"sandbox/paxos/1?v=7&at=9s&faults=request,at=400ms,from=C1;crash,start=700ms,target=S1",
-		"sandbox/paxos/1?v=7&at=9s&faults=crash,start=391ms,end=500ms,target=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1;expiry,at=920ms,target=S5",
-		"sandbox/paxos/1?v=7&at=9s&faults=partition,start=391ms,side=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1",
-		"sandbox/paxos/1?v=7&at=9s&faults=partition,start=391ms,side=S1+S2;request,at=392ms,from=C1,to=S1",
+		"sandbox/paxos/1?v=8&at=9s&faults=request,at=400ms,from=C1;crash,start=700ms,target=S1",
+		"sandbox/paxos/1?v=8&at=9s&faults=crash,start=391ms,end=500ms,target=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1;expiry,at=920ms,target=S5",
+		"sandbox/paxos/1?v=8&at=9s&faults=partition,start=391ms,side=S5;request,at=392ms,from=C1;crash,start=900ms,target=S1",
+		"sandbox/paxos/1?v=8&at=9s&faults=partition,start=391ms,side=S1+S2;request,at=392ms,from=C1,to=S1",
 	},
 	"snapshots": {
 		withSnapshots + "request+server=1;request+server=1;request+server=1;deliver", // S1 takes its own snapshot instead of receiving one
@@ -418,14 +418,14 @@ var nearMisses = map[string][]string{
 	},
 	"one-value": {"step/synod/-1/cluster+n=5+proposers=2;deliver+only=(2,4,5)"},
 	"a-replicated-queue": {
-		"queue-sandbox/raft/1?v=7&at=19s&faults=crash,start=1s,target=leader;action,at=2s,target=C1,do=publish",
-		"queue-sandbox/raft/1?v=7&at=19s&faults=crash,start=1s,target=C2;action,at=1.5s,target=C1,do=publish;crash,start=2s,target=S3;action,at=3s,target=C3,do=consume",
+		"queue-sandbox/raft/1?v=8&at=19s&faults=crash,start=1s,target=leader;action,at=2s,target=C1,do=publish",
+		"queue-sandbox/raft/1?v=8&at=19s&faults=crash,start=1s,target=C2;action,at=1.5s,target=C1,do=publish;crash,start=2s,target=S3;action,at=3s,target=C3,do=consume",
 	},
 	"cut-off": {
-		"sandbox-reads/raft/1?v=7&at=9s&faults=partition,start=400ms,side=S1;request,at=700ms,from=C1,to=S2;request,at=900ms,from=C1,to=S2",
-		"sandbox-reads/raft/1?v=7&at=9s&faults=partition,start=400ms,side=S1;request,at=700ms,from=C1,to=S2;crash,start=850ms,target=S3;request,at=900ms,from=C1,to=S2",
-		"sandbox-reads/raft/1?v=7&at=9s&faults=partition,start=400ms,side=S1;request,at=700ms,from=C1,to=S2;request,at=900ms,from=C1,to=S1;drop,at=901ms,from=C1,to=S1",
+		"sandbox-reads/raft/1?v=8&at=9s&faults=partition,start=400ms,side=S1;request,at=700ms,from=C1,to=S2;request,at=900ms,from=C1,to=S2",
+		"sandbox-reads/raft/1?v=8&at=9s&faults=partition,start=400ms,side=S1;request,at=700ms,from=C1,to=S2;crash,start=850ms,target=S3;request,at=900ms,from=C1,to=S2",
+		"sandbox-reads/raft/1?v=8&at=9s&faults=partition,start=400ms,side=S1;request,at=700ms,from=C1,to=S2;request,at=900ms,from=C1,to=S1;drop,at=901ms,from=C1,to=S1",
 	},
-	"a-queue": {"queue-playground/raft/1?v=7&at=19s&faults=action,at=1s,target=C3,do=consume+alerts;action,at=2s,target=C1,do=publish+topic+order.error"},
-	"mqtt":    {"mqtt-playground/mqtt/1?v=7&at=19s&faults=action,at=1s,target=C3,do=subscribe+1;action,at=3s,target=C1,do=publish+1"},
+	"a-queue": {"queue-playground/raft/1?v=8&at=19s&faults=action,at=1s,target=C3,do=consume+alerts;action,at=2s,target=C1,do=publish+topic+order.error"},
+	"mqtt":    {"mqtt-playground/mqtt/1?v=8&at=19s&faults=action,at=1s,target=C3,do=subscribe+1;action,at=3s,target=C1,do=publish+1"},
 }

@@ -27,7 +27,7 @@ func call[R any](t *testing.T, e *Engine, name string, arguments any) (result R)
 func TestLinkReproducesScenarioRun(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	r := call[recording.Recording](t, &e, "run", map[string]string{"link": "leader-crash/raft/7?v=7&at=election:2"})
+	r := call[recording.Recording](t, &e, "run", map[string]string{"link": "leader-crash/raft/7?v=8&at=election:2"})
 	s, err := lab.ByName("leader-crash")
 	require.NoError(t, err)
 	assert.Equal(t, fmt.Sprintf("%016x", lab.Run(s, lab.Raft, 7).Fingerprint), r.Fingerprint)
@@ -43,7 +43,7 @@ func TestLinkReproducesScenarioRun(t *testing.T) {
 func TestNoListIsNull(t *testing.T) {
 	var e Engine
 	for _, name := range []string{"run", "detail", "catalogue"} {
-		result := call[map[string]any](t, &e, name, map[string]any{"link": "duels/synod/1?v=7", "first": 1, "last": 1})
+		result := call[map[string]any](t, &e, name, map[string]any{"link": "duels/synod/1?v=8", "first": 1, "last": 1})
 		for field, value := range result {
 			assert.True(t, value != nil || field == "broken", "%s: %s", name, field)
 		}
@@ -62,7 +62,7 @@ func TestNotesOmitProtocolName(t *testing.T) {
 
 // The page keeps a run while its engine restarts, so details must not depend on the engine's earlier calls.
 func TestDetailAfterRestart(t *testing.T) {
-	const input = `{"link":"queue-simple/raft/1?v=7&set=duration=2s","first":1,"last":200}`
+	const input = `{"link":"queue-simple/raft/1?v=8&set=duration=2s","first":1,"last":200}`
 	var original, restarted Engine
 	_, err := original.Call("run", []byte(input))
 	require.NoError(t, err)

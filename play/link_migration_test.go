@@ -49,7 +49,7 @@ func TestOldLinksAreTranslated(t *testing.T) {
 // In a link whose release would have rejected them, the same settings are typing mistakes.
 func TestNewerLinksAreNotTranslated(t *testing.T) {
 	for link, want := range map[string]string{
-		"swarm/paxos/1?v=7&set=promiseLast=true":            "promiseLast",
+		"swarm/paxos/1?v=8&set=promiseLast=true":            "promiseLast",
 		"swarm/paxos/1?v=4&set=promiseLast=banana":          "promiseLast",
 		"steady/raft/1?v=2&set=regions=Cloud":               "did you mean cloud?",
 		"queue-simple/raft/1?v=2&set=burst=200;duration=1s": "too short for the burst",
@@ -93,7 +93,7 @@ func TestOldStepLinkRejectsTypingMistakes(t *testing.T) {
 func TestOnlyStepLinksWithOldCommandsHaveNote(t *testing.T) {
 	for link, hasNote := range map[string]bool{
 		"step/raft/1/cluster":       true,
-		"step/raft/1/cluster?v=7":   false,
+		"step/raft/1/cluster?v=8":   false,
 		"step/figure-7/12":          false,
 		"step/lease-old-prepare":    true,
 		"step/lease-old-prepare/20": true,

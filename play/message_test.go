@@ -24,7 +24,7 @@ func sentLast(t *testing.T, link, name string) (last recording.Event) {
 }
 
 func TestMessagesShowLabelsAndFields(t *testing.T) {
-	const request = "/1?v=7&faults=request,at=400ms,from=C1,to=S1"
+	const request = "/1?v=8&faults=request,at=400ms,from=C1,to=S1"
 	for _, c := range []struct{ protocol, name, label, fields string }{
 		{"paxos", "Accept", "1.1: x←1", "Ballot: 1.1\nFirst: 1\nRequests: [x←1]\n"},
 		{"paxos", "Prepare", "1.1", "Ballot: 1.1\n"},
@@ -59,7 +59,7 @@ func TestMQTTRetransmitsOnlyAfterReconnect(t *testing.T) {
 		{"C1", "PUBLISH", "1", "PUBLISH (DUP)"}, {"C1", "PUBACK", "1", "PUBLISH (DUP)"}, {"C2", "PUBREC", "2", "PUBLISH (DUP)"},
 		{"C1", "PUBREL", "2", "PUBREL"}, {"C2", "PUBCOMP", "2", "PUBREL"},
 	} {
-		link := fmt.Sprintf("mqtt-playground/mqtt/1?v=7&faults=action,at=1s,target=%s,do=lose+%s;action,at=1.1s,target=C1,do=publish+%s", c.client, c.lost, c.qos)
+		link := fmt.Sprintf("mqtt-playground/mqtt/1?v=8&faults=action,at=1s,target=%s,do=lose+%s;action,at=1.1s,target=C1,do=publish+%s", c.client, c.lost, c.qos)
 		var packets []string
 		for _, s := range recordLink(t, link).Steps() {
 			if s.Label != "" && (s.From() == c.client || s.To() == c.client) {

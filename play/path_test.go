@@ -60,7 +60,7 @@ func TestStudyPointLinksToCriticalPath(t *testing.T) {
 }
 
 func TestCriticalPathFollowsRecordedMessages(t *testing.T) {
-	link, err := recording.ParseLink("steady/raft/3?v=7&set=duration=1s")
+	link, err := recording.ParseLink("steady/raft/3?v=8&set=duration=1s")
 	require.NoError(t, err)
 	run, err := link.Record()
 	require.NoError(t, err)
@@ -85,7 +85,7 @@ func TestCriticalPathFollowsRecordedMessages(t *testing.T) {
 }
 
 func TestCriticalPathInModifiedRun(t *testing.T) {
-	const link = "steady/raft/1?v=7&set=duration=1s;clients=1&path="
+	const link = "steady/raft/1?v=8&set=duration=1s;clients=1&path="
 	var engine Engine
 	slowest := pathOfLink(t, &engine, link+recording.SlowestPath)
 	name := fmt.Sprintf("operation:C1:%d:%d", slowest.Start, slowest.End-slowest.Start)
@@ -98,13 +98,13 @@ func TestCriticalPathInModifiedRun(t *testing.T) {
 }
 
 func TestLinkWithCriticalPath(t *testing.T) {
-	const text = "steady/raft/1?v=7&at=1s&set=servers=3&path=outage:12"
+	const text = "steady/raft/1?v=8&at=1s&set=servers=3&path=outage:12"
 	link, err := recording.ParseLink(text)
 	require.NoError(t, err)
 	assert.Equal(t, text, link.String())
 
 	for _, wrong := range []string{"fastest", "outage:", "<b>:1", "outage:" + strings.Repeat("1", 30)} {
-		_, err := recording.ParseLink("steady/raft/1?v=7&path=" + wrong)
+		_, err := recording.ParseLink("steady/raft/1?v=8&path=" + wrong)
 		assert.ErrorContains(t, err, "invalid path name", wrong)
 	}
 }

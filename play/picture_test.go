@@ -39,9 +39,9 @@ func reached(run *recording.Run, kind picture.Kind, message string) (boxes []str
 
 func TestPlaygroundChallenges(t *testing.T) {
 	const (
-		queue = "queue-playground/raft/1?v=7&faults="
-		log   = "log-playground/insync/1?v=7&faults="
-		mqtt  = "mqtt-playground/mqtt/1?v=7&faults="
+		queue = "queue-playground/raft/1?v=8&faults="
+		log   = "log-playground/insync/1?v=8&faults="
+		mqtt  = "mqtt-playground/mqtt/1?v=8&faults="
 		order = "action,at=2s,target=C1,do=publish+topic+order.new"
 		alice = "action,at=2s,target=C2,do=publish+alice"
 	)
@@ -54,7 +54,7 @@ func TestPlaygroundChallenges(t *testing.T) {
 			want{picture.Stored: {"queue orders"}, picture.Processed: {"C2"}, picture.Acknowledged: {"queue orders"}, picture.Expired: nil}},
 		{"a message is processed twice", queue + "action,at=1s,target=C2,do=lose-ack;" + order,
 			want{picture.Processed: {"C2", "C2"}, picture.Expired: {"queue orders"}}},
-		{"a paused consumer is too late", "queue-playground/paxos/1?v=7&faults=" + order + ";pause,start=2.5s,end=9s,target=C2;action,at=3s,target=C3,do=consume+orders",
+		{"a paused consumer is too late", "queue-playground/paxos/1?v=8&faults=" + order + ";pause,start=2.5s,end=9s,target=C2;action,at=3s,target=C3,do=consume+orders",
 			want{picture.Processed: {"C3", "C2"}, picture.Acknowledged: {"queue orders"}, picture.Dropped: {"queue orders"}}},
 		{"a lease expires without any consumer", queue + order + ";crash,start=2.5s,target=C2",
 			want{picture.Processed: nil, picture.Expired: {"queue orders"}}},
@@ -111,18 +111,18 @@ func TestUnsupportedActionsAreRejected(t *testing.T) {
 		"target=C2,do=consume+orders":       `C2 does not support "consume+orders"`,
 		"target=C9,do=publish+topic+orders": "C9",
 	} {
-		link, err := recording.ParseLink("queue-playground/raft/1?v=7&faults=action,at=1s," + fault)
+		link, err := recording.ParseLink("queue-playground/raft/1?v=8&faults=action,at=1s," + fault)
 		require.NoError(t, err)
 		_, err = link.Record()
 		assert.ErrorContains(t, err, problem)
 	}
-	_, err := recording.ParseLink("log-playground/raft/1?v=7")
+	_, err := recording.ParseLink("log-playground/raft/1?v=8")
 	assert.ErrorContains(t, err, "runs only on insync")
 }
 
 // The in-sync replicas wrap each message to route it to a partition.
 func TestPlayerNamesWrappedMessages(t *testing.T) {
-	link, err := recording.ParseLink("insync-simple/insync/1?v=7&set=duration=1s")
+	link, err := recording.ParseLink("insync-simple/insync/1?v=8&set=duration=1s")
 	require.NoError(t, err)
 	run, err := link.Record()
 	require.NoError(t, err)
@@ -168,7 +168,7 @@ func TestQueueViewShowsEveryResumedMachine(t *testing.T) {
 	for _, protocol := range []string{"raft", "paxos"} {
 		for _, target := range []string{"S2", "S2+S3", "S1+S2+S3", "S1+C2"} {
 			t.Run(protocol+"/"+target, func(t *testing.T) {
-				run := recordLink(t, "queue-playground/"+protocol+"/1?v=7&set=duration=2s&faults=pause,start=1s,end=1.5s,target="+target)
+				run := recordLink(t, "queue-playground/"+protocol+"/1?v=8&set=duration=2s&faults=pause,start=1s,end=1.5s,target="+target)
 				assert.Equal(t, strings.Split(target, "+"), pausedAt(run, time.Second))
 				assert.Empty(t, pausedAt(run, 1500*time.Millisecond))
 			})
@@ -188,7 +188,7 @@ func TestQueueViewShowsLeaderSteppingDown(t *testing.T) {
 	}
 	for _, protocol := range []string{"raft", "paxos"} {
 		t.Run(protocol, func(t *testing.T) {
-			run := recordLink(t, "queue-playground/"+protocol+"/1?v=7&set=duration=4s&faults=crash,start=1s,end=2.5s,target=S2+S3")
+			run := recordLink(t, "queue-playground/"+protocol+"/1?v=8&set=duration=4s&faults=crash,start=1s,end=2.5s,target=S2+S3")
 			assert.Equal(t, []string{"S1"}, leadersAt(run, time.Second))
 			assert.Empty(t, leadersAt(run, 2400*time.Millisecond))
 			assert.Len(t, leadersAt(run, 4*time.Second), 1)
@@ -202,7 +202,7 @@ func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 	for _, path := range []string{"queue-playground/raft", "queue-playground/paxos", "log-playground/insync", "mqtt-playground/mqtt"} {
 		for seed := range uint64(3) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			link, err := recording.ParseLink(fmt.Sprintf("%s/%d?v=7", path, seed))
+			link, err := recording.ParseLink(fmt.Sprintf("%s/%d?v=8", path, seed))
 			require.NoError(t, err)
 			s, p, err := link.Setting()
 			require.NoError(t, err)
@@ -249,8 +249,8 @@ func TestPlaygroundsPassUnderRandomActions(t *testing.T) {
 func TestQueueViewAgreesWithCheckers(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, text := range []string{
-		"queue-poison/raft/1?v=7", "queue-failover/paxos/1?v=7", "queue-slow-consumer/raft/1?v=7", "queue-unknown-receive/raft/1?v=7", "log-groups/raft/1?v=7",
-		"queue-swarm/raft/2?v=7", "queue-swarm/raft/3?v=7", "queue-swarm/paxos/5?v=7", "queue-failover/backup/1?v=7", "insync-swarm/insync/1?v=7", "insync-swarm/insync/4?v=7", "mqtt-swarm/mqtt/1?v=7",
+		"queue-poison/raft/1?v=8", "queue-failover/paxos/1?v=8", "queue-slow-consumer/raft/1?v=8", "queue-unknown-receive/raft/1?v=8", "log-groups/raft/1?v=8",
+		"queue-swarm/raft/2?v=8", "queue-swarm/raft/3?v=8", "queue-swarm/paxos/5?v=8", "queue-failover/backup/1?v=8", "insync-swarm/insync/1?v=8", "insync-swarm/insync/4?v=8", "mqtt-swarm/mqtt/1?v=8",
 	} {
 		t.Run(text, func(t *testing.T) {
 			link, _ := recording.ParseLink(text)
@@ -277,6 +277,6 @@ func TestQueueViewAgreesWithCheckers(t *testing.T) {
 }
 
 func TestMQTTLatency(t *testing.T) {
-	run := recordLink(t, "mqtt-playground/mqtt/1?v=7&faults=action,at=2s,target=C1,do=publish+1")
+	run := recordLink(t, "mqtt-playground/mqtt/1?v=8&faults=action,at=2s,target=C1,do=publish+1")
 	assert.Equal(t, 40*time.Millisecond, run.Result.Operations[1].Latency(), "two hops of 20 ms")
 }

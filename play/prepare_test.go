@@ -28,8 +28,8 @@ func TestManyContinuedRunsMatchFreshRecordings(t *testing.T) {
 
 func compareContinuedRuns(t *testing.T, runs int) {
 	links := []string{
-		"playground/raft/1?v=7", "swarm/raft/3?v=7", "duels/synod/2?v=7", "steady/paxos/2?v=7", "queue-steady/raft/1?v=7", "swarm/paxos/4?v=7",
-		"leader-crash/raft/7?v=7", "lossy/paxos/5?v=7", "rolling-restart/raft/6?v=7", "queue-swarm/paxos/2?v=7", "transactions/raft/1?v=7", "swarm/raft/62?v=7",
+		"playground/raft/1?v=8", "swarm/raft/3?v=8", "duels/synod/2?v=8", "steady/paxos/2?v=8", "queue-steady/raft/1?v=8", "swarm/paxos/4?v=8",
+		"leader-crash/raft/7?v=8", "lossy/paxos/5?v=8", "rolling-restart/raft/6?v=8", "queue-swarm/paxos/2?v=8", "transactions/raft/1?v=8", "swarm/raft/62?v=8",
 	}
 	draw, continued := rand.New(rand.NewPCG(1, 0)), 0
 	for number := range runs {
@@ -97,7 +97,7 @@ func asJSON(t *testing.T, value any) []byte {
 func TestIncrementalRecording(t *testing.T) {
 	testflags.OnlySlow(t)
 	var e Engine
-	ask := map[string]any{"link": "leader-crash/raft/7?v=7&at=election", "soon": true}
+	ask := map[string]any{"link": "leader-crash/raft/7?v=8&at=election", "soon": true}
 	begin := call[recording.Recording](t, &e, "run", ask)
 	assert.Greater(t, begin.Recorded, begin.Position.At)
 	assert.Equal(t, "unknown", begin.Verdict)
@@ -111,7 +111,7 @@ func TestIncrementalRecording(t *testing.T) {
 	assert.Equal(t, begin.Length, end.Recording.Length)
 
 	// Removing a fault must work even if the engine has not started the run.
-	ask = map[string]any{"link": "leader-crash/raft/7?v=7&faults=crash,start=1s,target=S1", "index": 1, "soon": true}
+	ask = map[string]any{"link": "leader-crash/raft/7?v=8&faults=crash,start=1s,target=S1", "index": 1, "soon": true}
 	without := call[recording.Recording](t, new(Engine), "remove", ask)
-	assert.Equal(t, "leader-crash/raft/7?v=7", without.Link)
+	assert.Equal(t, "leader-crash/raft/7?v=8", without.Link)
 }

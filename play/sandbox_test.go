@@ -44,7 +44,7 @@ func lastInsight(d recording.Detail, server int) (last runrecord.InsightChange) 
 }
 
 func TestSandboxUsesBasicRaft(t *testing.T) {
-	r, d := beginning(t, "sandbox/raft/1?v=7", time.Second)
+	r, d := beginning(t, "sandbox/raft/1?v=8", time.Second)
 	for _, e := range d.Events {
 		assert.Contains(t, []string{"", "RequestVote", "RequestVoteReply", "AppendEntries", "AppendEntriesReply", "election timer", "heartbeat timer", "flush timer"}, e.Name)
 	}
@@ -56,7 +56,7 @@ func TestSandboxUsesBasicRaft(t *testing.T) {
 func TestDisplayedStateMatchesEvents(t *testing.T) {
 	for protocol, timer := range map[string]string{"raft": "election timer", "paxos": "leader timer"} {
 		for seed := range 3 {
-			_, d := beginning(t, fmt.Sprintf("sandbox/%s/%d?v=7&faults=request,at=600ms,from=C1;crash,start=1s,target=leader", protocol, seed), 2*time.Second)
+			_, d := beginning(t, fmt.Sprintf("sandbox/%s/%d?v=8&faults=request,at=600ms,from=C1;crash,start=1s,target=leader", protocol, seed), 2*time.Second)
 			now, expired, votes, next := make([]runrecord.InsightChange, 5), 0, 0, 0
 			for i, e := range d.Events {
 				if e.Kind == "expired" && e.Name == timer {
@@ -85,7 +85,7 @@ func TestDisplayedStateMatchesEvents(t *testing.T) {
 // must survive the restart.
 func TestSyncedEntriesSurviveRestart(t *testing.T) {
 	for _, protocol := range []string{"raft", "paxos"} {
-		link := "sandbox/" + protocol + "/1?v=7&faults=request,at=500ms,from=C1,to=leader"
+		link := "sandbox/" + protocol + "/1?v=8&faults=request,at=500ms,from=C1,to=leader"
 		r, _ := beginning(t, link, 500*time.Millisecond)
 		server, unsynced, synced := (leaderOf(t, r).Server+1)%5, 0, 0
 		for at := 515 * time.Millisecond; at < 535*time.Millisecond; at += 900 * time.Microsecond {
@@ -115,12 +115,12 @@ func TestSyncedEntriesSurviveRestart(t *testing.T) {
 func TestWriteToBothLeaders(t *testing.T) {
 	for _, protocol := range []string{"raft", "paxos"} {
 		var e Engine
-		r, _ := beginning(t, "sandbox/"+protocol+"/1?v=7", 500*time.Millisecond)
+		r, _ := beginning(t, "sandbox/"+protocol+"/1?v=8", 500*time.Millisecond)
 		old := leaderOf(t, r).Server
 		act := func(link string, at time.Duration, q request) recording.Recording {
 			return call[recording.Recording](t, &e, "act", map[string]any{"link": link, "at": at, "action": q, "soon": true})
 		}
-		split := act("sandbox/"+protocol+"/1?v=7", 500*time.Millisecond, request{Kind: "split", Server: old, With: []int{(old + 1) % 5}})
+		split := act("sandbox/"+protocol+"/1?v=8", 500*time.Millisecond, request{Kind: "split", Server: old, With: []int{(old + 1) % 5}})
 		assert.Len(t, split.Faults[0].Links, 12)
 		link := act(split.Link, 1500*time.Millisecond, request{Kind: "ask", Server: old}).Link
 		link = act(link, 1600*time.Millisecond, request{Kind: "ask", Server: (old + 2) % 5}).Link
@@ -137,7 +137,7 @@ func TestWriteToBothLeaders(t *testing.T) {
 
 // A manual request adds a single operation to a closed-loop client, rather than starting another session.
 func TestRequestAddsOneOperation(t *testing.T) {
-	const link = "stale-lease-fixed/raft/1?v=7&faults=request,at=500ms,from=C1"
+	const link = "stale-lease-fixed/raft/1?v=8&faults=request,at=500ms,from=C1"
 	_, d := beginning(t, link, 900*time.Millisecond)
 	overlaps, end := 0, time.Duration(0)
 	for _, o := range d.Operations {

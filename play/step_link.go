@@ -15,7 +15,7 @@ import (
 // separator:
 //
 //	step/figure-7/12
-//	step/raft/2/cluster+n=3;timeout+server=1?v=7
+//	step/raft/2/cluster+n=3;timeout+server=1?v=8
 //
 // If a link has an older version or none, its commands that are no longer possible are skipped.
 func StepLink(text string) (string, error) {

@@ -98,7 +98,7 @@ func TestStepModeWithCustomProtocol(t *testing.T) {
 
 func TestStepLinks(t *testing.T) {
 	for text, want := range map[string]string{
-		"leader-crash/raft/7?v=7": "", "step": "step/", "http://127.0.0.1:1/#step/figure-7/12": "step/figure-7/12",
+		"leader-crash/raft/7?v=8": "", "step": "step/", "http://127.0.0.1:1/#step/figure-7/12": "step/figure-7/12",
 		"step/figure-7": "step/figure-7", "step/raft/2/cluster+n=3;timeout+server=1": "step/raft/2/cluster+n=3;timeout+server=1",
 	} {
 		got, err := StepLink(text)

@@ -86,7 +86,7 @@ func TestReport(t *testing.T) {
 	assert.Equal(t, "crashed", atPosition(t, run).Kind)
 	assert.True(t, strings.Contains(page, "The player shows events "))
 	assert.True(t, strings.Contains(page, r.Command()))
-	assert.Contains(t, run.Recording.Play, "play 'leader-crash/paxos/7?v=7&at=")
+	assert.Contains(t, run.Recording.Play, "play 'leader-crash/paxos/7?v=8&at=")
 	assert.Contains(t, run.Details[0].Base[0].Extra, "k0=", "the recording must include the store's contents")
 
 	narrow := lab.Window{At: 2 * time.Second, Length: 10 * time.Millisecond}

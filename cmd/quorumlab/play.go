@@ -28,20 +28,20 @@ func newPlay() *cobra.Command {
 crash a server or cut a network link, and see what happens. Press Ctrl-C to
 stop.
 
-LINK is a player URL, or just the part after #, such as leader-crash/raft/7?v=7.
+LINK is a player URL, or just the part after #, such as leader-crash/raft/7?v=8.
 FILE is a replay file or a fault schedule. A schedule's faults are injected into
 an otherwise fault-free cluster.
 
 --out DIR writes the player as a static site instead. You can host the site on
 any web server, or open index.html directly. --out requires the Go toolchain.`,
 		Example: `  quorumlab play
-  quorumlab play 'leader-crash/raft/7?v=7' --at election
+  quorumlab play 'leader-crash/raft/7?v=8' --at election
   quorumlab play step/figure-8-overwritten
   quorumlab play out/swarm-raft-7-replay.json
   quorumlab play --out site`,
 		Args: func(_ *cobra.Command, arguments []string) error {
 			if len(arguments) > 1 {
-				return fmt.Errorf("play takes one link or file, but got %d; a link looks like leader-crash/raft/7?v=7", len(arguments))
+				return fmt.Errorf("play takes one link or file, but got %d; a link looks like leader-crash/raft/7?v=8", len(arguments))
 			}
 			return nil
 		},

@@ -15,7 +15,7 @@ func TestPlayLinks(t *testing.T) {
 	for _, c := range []struct{ link, at, want string }{
 		{"leader-crash/raft/7", "", "#leader-crash/raft/7"},
 		{"leader-crash/raft/7", "fault:2", "#leader-crash/raft/7?at=fault:2"},
-		{"leader-crash/raft/7?v=7", "fault:2", "#leader-crash/raft/7?v=7&at=fault:2"},
+		{"leader-crash/raft/7?v=8", "fault:2", "#leader-crash/raft/7?v=8&at=fault:2"},
 		{"http://localhost:1/#steady/paxos/1?at=vote", "", "#steady/paxos/1?at=vote"},
 		{"steady/raft/1~vs~steady/paxos/1", "1s", "#steady/raft/1?at=1s~vs~steady/paxos/1"},
 		{"step/figure-7/12", "", "#step/figure-7/12"},
@@ -36,11 +36,11 @@ func TestPlayFiles(t *testing.T) {
 	const old = "../../internal/released/testdata/"
 	link, _, err := openFile(&cobra.Command{}, old+"schedule.json", "", "")
 	require.NoError(t, err)
-	assert.Regexp(t, `^playground/raft/1\?v=7&faults=crash,start=1s`, link)
+	assert.Regexp(t, `^playground/raft/1\?v=8&faults=crash,start=1s`, link)
 
 	link, _, err = openFile(&cobra.Command{}, old+"duels-synod-1-replay.json", "", "")
 	require.NoError(t, err)
-	assert.Equal(t, "duels/synod/1?v=7", link)
+	assert.Equal(t, "duels/synod/1?v=8", link)
 
 	link, recording, err := openFile(&cobra.Command{}, old+"swarm-backup-15-shrunk.json", "", "")
 	require.NoError(t, err)

@@ -32,6 +32,7 @@ var commits = map[string]string{
 	"0.2": "9b1cee9", "0.3": "663d6ef6", "0.4": "2f7c5cee", "0.5": "a1cfdabe", "0.6": "cf902bc4", "0.7": "d15cd6f2",
 	"0.8": "ce4dc858", "0.9": "8fe8ecc3", "0.10": "68df2415", "0.11": "d919b7a6", "0.12": "9dad5225",
 	"0.13": "d30a6f5f", "0.14": "9257d815", "0.15": "ae89156d", "0.16": "de36f918", "0.17": "a74202341",
+	"0.18": "dc0032e69",
 }
 
 // TestRollingUpgrade upgrades three servers one at a time. Each server falls so far behind that
@@ -44,14 +45,14 @@ func TestRollingUpgrade(t *testing.T) {
 		format int // of its data directories
 	}{
 		{"0.5", 3}, {"0.6", 3}, {"0.7", 3}, {"0.8", 3}, {"0.9", 3}, {"0.10", 3},
-		{"0.11", 3}, {"0.12", 3}, {"0.13", 3}, {"0.14", 3}, {"0.15", 3}, {"0.16", 4},
+		{"0.11", 3}, {"0.12", 3}, {"0.13", 3}, {"0.14", 3}, {"0.15", 3}, {"0.16", 4}, {"0.17", 4},
 	} {
 		t.Run(release.number, func(t *testing.T) {
 			testflags.OnlyExhaustive(t)
 			testRollingUpgrade(t, buildRelease(t, release.number), release.format, current)
 		})
 	}
-	t.Run("0.17", func(t *testing.T) { testRollingUpgrade(t, buildRelease(t, "0.17"), 4, current) })
+	t.Run("0.18", func(t *testing.T) { testRollingUpgrade(t, buildRelease(t, "0.18"), 4, current) })
 }
 
 func testRollingUpgrade(t *testing.T, old string, oldFormat int, current string) {

@@ -178,7 +178,7 @@ func readTree(t *testing.T) map[string]string {
 
 func saveFailingRun(t *testing.T) {
 	dir := t.TempDir()
-	const staleRead = "sandbox-reads/backup/1?v=7&faults=partition,start=300ms,side=S1;request,at=400ms,from=C1,to=S1;request,at=700ms,from=C1,to=S2"
+	const staleRead = "sandbox-reads/backup/1?v=8&faults=partition,start=300ms,side=S1;request,at=400ms,from=C1,to=S1;request,at=700ms,from=C1,to=S2"
 	code, _, complaint := call("run", staleRead, "--out", dir)
 	require.Equal(t, exitViolation, code, complaint)
 	require.NoError(t, os.Rename(filepath.Join(dir, "sandbox-reads-backup-1-replay.json"), "replay.json"))

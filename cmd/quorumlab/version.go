@@ -8,7 +8,7 @@ import (
 
 // release is the version number. A "-dev" suffix marks a development build of the upcoming release.
 // Past releases are listed in docs/development/releasing.md.
-const release = "0.18-dev"
+const release = "0.19-dev"
 
 // version returns the output of --version: the release number, the commit or module version if
 // known, and the Go version.

@@ -39,7 +39,7 @@
     const set = [...settings].filter(([name]) => name !== "away").map((setting) => setting.join("="));
     const away = Number(settings.get("away") ?? 0);
     const faults = away ? `&faults=pause,start=${awayFrom}s,end=${awayFrom + away}s,target=C2` : "";
-    return `queue-simple/alone/50?v=7&set=servers=1;${set.join(";")}${faults}`;
+    return `queue-simple/alone/50?v=8&set=servers=1;${set.join(";")}${faults}`;
   }
 
   /** @type {(name: string, settings: Map<string, string>, changed: () => void) => HTMLElement} */

@@ -13,7 +13,7 @@ const play = {};
   play.call = async (name, values) => (await engine)(name, values || {});
 
   // linkVersion is links.Version. A test compares them.
-  play.linkVersion = 7;
+  play.linkVersion = 8;
 
   // newLink returns the link of a new run, as NewLink in package play does. Semicolons separate the settings.
   play.newLink = (scenario, protocol, seed, settings = "") => `${scenario}/${protocol}/${seed}?v=${play.linkVersion}${settings && `&set=${settings}`}`;

@@ -30,7 +30,7 @@ func TestHandler(t *testing.T) {
 		require.NoError(t, err)
 		return response.StatusCode, string(text)
 	}
-	status, text := post("run", `{"link":"playground/raft/1?v=7"}`, server.URL)
+	status, text := post("run", `{"link":"playground/raft/1?v=8"}`, server.URL)
 	assert.Equal(t, http.StatusOK, status)
 	assert.Contains(t, text, `"verdict":"ok"`)
 	status, text = post("run", `{"link":"playground/raft"}`, "")
@@ -39,17 +39,17 @@ func TestHandler(t *testing.T) {
 	for input, want := range map[string]string{
 		strings.Repeat(" ", 1<<20+1): "too large",
 		strings.Repeat("[", 100_000): "max depth",
-		`{"link":"playground/raft/1?v=7&faults=` + strings.Repeat("x", 32_000) + `"}`:          "the maximum is 32000",
-		`{"link":"playground/raft/1?v=7&faults=heal,at=100h,target=all"}`:                      "the run would last",
-		`{"link":"playground/raft/1?v=7&faults=flapping,start=1s,end=10m,side=S1,period=1us"}`: "too short",
+		`{"link":"playground/raft/1?v=8&faults=` + strings.Repeat("x", 32_000) + `"}`:          "the maximum is 32000",
+		`{"link":"playground/raft/1?v=8&faults=heal,at=100h,target=all"}`:                      "the run would last",
+		`{"link":"playground/raft/1?v=8&faults=flapping,start=1s,end=10m,side=S1,period=1us"}`: "too short",
 	} {
 		status, text = post("run", input, "")
 		assert.GreaterOrEqual(t, status, http.StatusBadRequest)
 		assert.Contains(t, text, want)
 	}
-	status, _ = post("detail", `{"link":"playground/raft/1?v=7","first":18446744073709551615,"last":18446744073709551615}`, "")
+	status, _ = post("detail", `{"link":"playground/raft/1?v=8","first":18446744073709551615,"last":18446744073709551615}`, "")
 	assert.Equal(t, http.StatusOK, status, "the server must keep serving after an error")
-	status, _ = post("run", `{"link":"playground/raft/1?v=7"}`, "http://example.com")
+	status, _ = post("run", `{"link":"playground/raft/1?v=8"}`, "http://example.com")
 	assert.Equal(t, http.StatusForbidden, status, "a cross-origin call must be rejected")
 
 	page, err := http.Get(server.URL)

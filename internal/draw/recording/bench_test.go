@@ -12,7 +12,7 @@ import (
 //
 //	go test ./play -run '^$' -bench Record -benchmem
 func BenchmarkRecord(b *testing.B) {
-	for _, link := range []string{"playground/raft/1?v=7", "leader-crash/raft/7?v=7", "leader-crash/paxos/7?v=7"} {
+	for _, link := range []string{"playground/raft/1?v=8", "leader-crash/raft/7?v=8", "leader-crash/paxos/7?v=8"} {
 		b.Run(link, func(b *testing.B) {
 			l, err := ParseLink(link)
 			if err != nil {

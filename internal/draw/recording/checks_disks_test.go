@@ -29,7 +29,7 @@ func TestDiskFaultEndsClaimsAboutStoredData(t *testing.T) {
 		} {
 			t.Run(protocol+"/"+fault, func(t *testing.T) {
 				const requests = "request,at=700ms,from=C1;request,at=1200ms,from=C1"
-				link, err := ParseLink(fmt.Sprintf("sandbox/%s/1?v=7&faults=%s;%s", protocol, requests, fault))
+				link, err := ParseLink(fmt.Sprintf("sandbox/%s/1?v=8&faults=%s;%s", protocol, requests, fault))
 				require.NoError(t, err)
 				run, err := link.Record()
 				require.NoError(t, err)

@@ -51,7 +51,7 @@ func TestSkippedInvariantsAreNotClaimed(t *testing.T) {
 }
 
 func TestIsolatedLeaderThatStaysHasNoTickForResigning(t *testing.T) {
-	link, err := ParseLink("sandbox/raft/1?v=7&faults=partition,start=1s,side=leader")
+	link, err := ParseLink("sandbox/raft/1?v=8&faults=partition,start=1s,side=leader")
 	require.NoError(t, err)
 	run, err := link.Record()
 	require.NoError(t, err)

@@ -41,7 +41,7 @@ var troubles = []string{
 func recordReads(t *testing.T, protocol, reads string, faults ...string) *Run {
 	t.Helper()
 	all := strings.Join(append([]string{isolatedReplica}, faults...), ";")
-	link, err := ParseLink(fmt.Sprintf("sandbox-reads/%s/1?v=7&set=reads=%s&faults=%s", protocol, reads, all))
+	link, err := ParseLink(fmt.Sprintf("sandbox-reads/%s/1?v=8&set=reads=%s&faults=%s", protocol, reads, all))
 	require.NoError(t, err)
 	run, err := link.Record()
 	require.NoError(t, err)
@@ -177,9 +177,9 @@ func TestTicksAgreeWithTheCheckers(t *testing.T) {
 
 func TestViolationUsesTheWordsOfTheReport(t *testing.T) {
 	for _, text := range []string{
-		"sandbox-reads/raft/1?v=7&set=reads=local&faults=" + isolatedReplica + ";" + staleRead,
-		"sandbox/raft/1?v=7&faults=wipe,start=301ms,end=801ms,target=S2",
-		"stale-lease/raft/1?v=7",
+		"sandbox-reads/raft/1?v=8&set=reads=local&faults=" + isolatedReplica + ";" + staleRead,
+		"sandbox/raft/1?v=8&faults=wipe,start=301ms,end=801ms,target=S2",
+		"stale-lease/raft/1?v=8",
 	} {
 		link, err := ParseLink(text)
 		require.NoError(t, err)
@@ -196,7 +196,7 @@ func TestViolationUsesTheWordsOfTheReport(t *testing.T) {
 }
 
 func TestUnfinishedRunTicksOnlyInvariants(t *testing.T) {
-	link, err := ParseLink("sandbox-reads/raft/1?v=7&set=reads=local&faults=" + isolatedReplica + ";" + staleRead)
+	link, err := ParseLink("sandbox-reads/raft/1?v=8&set=reads=local&faults=" + isolatedReplica + ";" + staleRead)
 	require.NoError(t, err)
 	s, p, err := link.Setting()
 	require.NoError(t, err)
@@ -216,11 +216,11 @@ func TestWaivedPropertiesHaveNoTick(t *testing.T) {
 		"queue-as-mutex/raft":        "Lease Exclusion",
 		"log-commit-first/raft":      "Lost Message",
 	} {
-		run := recordLink(t, scenario+"/1?v=7")
+		run := recordLink(t, scenario+"/1?v=8")
 		assert.NotContains(t, run.ticksAt(0), want, scenario)
 		assert.Contains(t, run.ticksAt(run.Length), "Routing", scenario)
 		assert.True(t, slices.ContainsFunc(run.Properties, func(p runrecord.Property) bool { return p.Name == want && p.Waived }), scenario)
 		assert.Positive(t, run.Queue.NeverDelivered+run.Queue.WorksAtOnce, scenario)
 	}
-	assert.Contains(t, recordLink(t, "queue-steady/raft/1?v=7&set=duration=1s").ticksAt(0), "Lost Message")
+	assert.Contains(t, recordLink(t, "queue-steady/raft/1?v=8&set=duration=1s").ticksAt(0), "Lost Message")
 }

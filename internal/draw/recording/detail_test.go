@@ -18,7 +18,7 @@ func recordLink(t *testing.T, text string) *Run {
 }
 
 // laggingFollower makes S5 miss a command, which the leader's next heartbeat reveals.
-const laggingFollower = "/1?v=7&set=duration=1s&faults=crash,start=390ms,end=700ms,target=S5;request,at=400ms,from=C1,to=S1"
+const laggingFollower = "/1?v=8&set=duration=1s&faults=crash,start=390ms,end=700ms,target=S5;request,at=400ms,from=C1,to=S1"
 
 func TestOnlyHeartbeatsAndTheirAcknowledgementsAreRoutine(t *testing.T) {
 	for protocol, want := range map[string]struct{ routine, catchUp []string }{

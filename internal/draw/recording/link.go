@@ -14,10 +14,10 @@ import (
 // Link identifies a run and a position within it. Its string form is the fragment of the player's
 // URL, which follows the '#':
 //
-//	leader-crash/raft/7?v=7
-//	leader-crash/raft/7?v=7&at=election&faults=crash,start=3s,target=S1
-//	steady/paxos/1?v=7&set=servers=7;latency=5ms
-//	leader-crash/raft/7?v=7&path=slowest
+//	leader-crash/raft/7?v=8
+//	leader-crash/raft/7?v=8&at=election&faults=crash,start=3s,target=S1
+//	steady/paxos/1?v=8&set=servers=7;latency=5ms
+//	leader-crash/raft/7?v=8&path=slowest
 type Link struct {
 	Scenario string
 	Protocol string
@@ -43,7 +43,7 @@ func NewLink(scenario, protocol string, seed uint64) Link {
 	return Link{Scenario: scenario, Protocol: protocol, Seed: seed, Version: links.Version}
 }
 
-const linkExample = "leader-crash/raft/7?v=7"
+const linkExample = "leader-crash/raft/7?v=8"
 
 // maxLink is the maximum length of a link. Browsers accept URLs of at least 64,000 characters.
 const maxLink = 32_000

@@ -15,11 +15,11 @@ import (
 func TestResultLinkRoundTrip(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, link := range []string{
-		"steady/raft/1?v=7",
-		"swarm/paxos/4?v=7",
-		"steady/raft/1?v=7&faults=crash,start=1s,end=2s,target=S1",
-		"swarm/raft/3?v=7&faults=pause,start=1s,target=S2",
-		"duels/synod/1?v=7",
+		"steady/raft/1?v=8",
+		"swarm/paxos/4?v=8",
+		"steady/raft/1?v=8&faults=crash,start=1s,end=2s,target=S1",
+		"swarm/raft/3?v=8&faults=pause,start=1s,target=S2",
+		"duels/synod/1?v=8",
 	} {
 		l, err := ParseLink(link)
 		require.NoError(t, err)

@@ -13,7 +13,7 @@ import (
 func TestLinkRoundTrip(t *testing.T) {
 	for _, text := range []string{
 		"leader-crash/raft/7",
-		"leader-crash/raft/7?v=7&at=vote&set=servers=3",
+		"leader-crash/raft/7?v=8&at=vote&set=servers=3",
 		"swarm/paxos/18446744073709551615?at=fault:2",
 		"leader-crash/raft/7?at=1.25s&faults=crash,start=3s,target=S1;partition,start=2s,end=4s,side=S1+S2,other=clients,direction=outward",
 		"leader-crash/raft/7?faults=slow-disk,start=1s,target=S1,perSync=uniform(1ms,5ms),factor=2",
@@ -39,7 +39,7 @@ func TestParseLinkWithCommas(t *testing.T) {
 
 func TestLinkErrorsIdentifyField(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                                                     "link: \"\" is not of the form scenario/protocol/seed, such as leader-crash/raft/7?v=7",
+		"":                                                     "link: \"\" is not of the form scenario/protocol/seed, such as leader-crash/raft/7?v=8",
 		"leader-crash/raft/x":                                  "seed: invalid value \"x\"; want a non-negative integer",
 		"leader/raft/7":                                        "scenario: \"leader\" is unknown",
 		"leader-crash/craft/7":                                 "protocol: \"craft\" is unknown",
@@ -79,7 +79,7 @@ func FuzzParseLink(f *testing.F) {
 // The "faults" setting replaces the scenario's faults, whereas the link's faults parameter adds to them.
 func TestLinkReplacesAndAddsFaults(t *testing.T) {
 	const replaced, added = "crash,start=1s,end=2s,target=S1+S2;expiry,at=1.5s,target=S3,timer=election%20timer", "pause,start=2s,end=3s,target=S4"
-	text := "leader-crash/raft/1?v=7&set=clients=1;faults=" + replaced + ";regions=A+B/C:4ms:A-B=2ms;leader=B;terms=equal&faults=" + added
+	text := "leader-crash/raft/1?v=8&set=clients=1;faults=" + replaced + ";regions=A+B/C:4ms:A-B=2ms;leader=B;terms=equal&faults=" + added
 	link, err := ParseLink("index.html#" + text)
 	require.NoError(t, err)
 	assert.Equal(t, text, link.String())

@@ -40,7 +40,7 @@ func BenchmarkPlayer(b *testing.B) {
 			b.Fatal(err)
 		}
 		begun := pageTime(b, ctx)
-		if err := chromedp.Do(ctx, chromedp.Navigate(server.URL+"/#leader-crash/raft/7?v=7"), poll(`window.interactive`)); err != nil {
+		if err := chromedp.Do(ctx, chromedp.Navigate(server.URL+"/#leader-crash/raft/7?v=8"), poll(`window.interactive`)); err != nil {
 			b.Fatal(err)
 		}
 		b.ReportMetric(1000*(pageTime(b, ctx)-begun), "loading-cpu-ms")
@@ -58,7 +58,7 @@ func BenchmarkPlayer(b *testing.B) {
 			}
 			b.ReportMetric(1000*total/float64(times), name)
 		}
-		const whole = `await play.open("leader-crash/raft/7?v=7"); await play.state.runs[0].rest`
+		const whole = `await play.open("leader-crash/raft/7?v=8"); await play.state.runs[0].rest`
 		const ready = `for (let more = true; more;) more = (await play.call("work", {link: play.state.runs[0].recording.link, at: Math.floor(play.state.time)})).more`
 		measure("action-ms", 10, whole+`; await play.seek((i + 1) * 1e9); `+ready, `await play.act({kind: "crash", server: i % 5})`)
 		evaluate(whole + `; play.prepare = () => {}; return 0`)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestCaptionsFollowActions(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms")
 	press(t, ctx, "1")
 	clickAction(t, ctx, "pause", "pause,start=")
 	await(t, ctx, said+` === "S1 is paused."`)
@@ -27,12 +27,12 @@ func TestCaptionsFollowActions(t *testing.T) {
 	await(t, ctx, said+` === "S3 crashes and loses its in-memory state and its disk contents."`)
 
 	// A server that loses a vote violates an invariant, so this disk is wiped before the first election.
-	ctx = visit(t, player(t)+"/#sandbox/raft/1?v=7&at=restart&faults=wipe,start=50ms,end=100ms,target=S3")
+	ctx = visit(t, player(t)+"/#sandbox/raft/1?v=8&at=restart&faults=wipe,start=50ms,end=100ms,target=S3")
 	await(t, ctx, said+` === "S3 restarts with an empty disk."`)
 }
 
 func TestSavedImageDescribesRun(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=450ms&faults=pause,start=400ms,target=S1")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=450ms&faults=pause,start=400ms,target=S1")
 	const want = "S1 is the leader in term 1, but it is paused."
 	for range 2 {
 		if svg := string(saveImage(t, ctx, "svg")); !strings.Contains(svg, ">"+want+"<") {
@@ -46,12 +46,12 @@ func TestCompareCarriesFaults(t *testing.T) {
 	const crash = "faults=crash,start=400ms,target=S3"
 	address := player(t)
 	for link, want := range map[string]struct{ runs, note string }{
-		"sandbox/raft/1?v=7&" + crash: {"sandbox/raft/1?v=7&" + crash + "~vs~sandbox/paxos/1?v=7&" + crash, ""},
-		"steady/raft/1?v=7&set=duration=1s;terms=own&" + crash: {
-			"steady/raft/1?v=7&set=duration=1s&" + crash + "~vs~steady/paxos/1?v=7&set=duration=1s&" + crash, "",
+		"sandbox/raft/1?v=8&" + crash: {"sandbox/raft/1?v=8&" + crash + "~vs~sandbox/paxos/1?v=8&" + crash, ""},
+		"steady/raft/1?v=8&set=duration=1s;terms=own&" + crash: {
+			"steady/raft/1?v=8&set=duration=1s&" + crash + "~vs~steady/paxos/1?v=8&set=duration=1s&" + crash, "",
 		},
-		"sandbox/paxos/1?v=7&set=write-quorum=2&" + crash: {
-			"sandbox/paxos/1?v=7&set=write-quorum=2&" + crash + "~vs~sandbox/raft/1?v=7&" + crash,
+		"sandbox/paxos/1?v=8&set=write-quorum=2&" + crash: {
+			"sandbox/paxos/1?v=8&set=write-quorum=2&" + crash + "~vs~sandbox/raft/1?v=8&" + crash,
 			"The Raft run has no equivalent of the setting write-quorum=2.",
 		},
 	} {
@@ -68,7 +68,7 @@ func TestCompareCarriesFaults(t *testing.T) {
 // Starting or ending a comparison leaves the cursor where it is, but must still update the caption.
 func TestCaptionMovesToItsRunInComparison(t *testing.T) {
 	const caption = "S1 is the leader in term 1, but it is paused."
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&faults=pause,start=400ms,target=S1&at=450ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&faults=pause,start=400ms,target=S1&at=450ms")
 	await(t, ctx, fmt.Sprintf(`%s === %q`, said, caption))
 	do(t, ctx, evaluate(`play.showTools(true)`), click("#compare summary"), click("#compare .menu button:first-child"))
 	await(t, ctx, fmt.Sprintf(`play.state.runs.length === 2 && %s === "" && %s[0] === %q`, said, captions, caption))
@@ -77,7 +77,7 @@ func TestCaptionMovesToItsRunInComparison(t *testing.T) {
 }
 
 func TestPausedServerIsLabelled(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&faults=pause,start=400ms,target=S1&at=450ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&faults=pause,start=400ms,target=S1&at=450ms")
 	await(t, ctx, `document.querySelector(".spot.server").ariaLabel === "S1: leader, term 1, paused"`)
 	if svg := ask[string](t, ctx, `play.picture().text`); !strings.Contains(svg, ">leader, paused<") {
 		t.Errorf(`want the label "leader, paused" in %s`, svg)
@@ -98,7 +98,7 @@ func TestLearnedSlotLooksLikeAgreement(t *testing.T) {
 		t.Errorf("%d boxes have the colour of ballot 2.3, want slots 2 and 3 on all three servers", got)
 	}
 
-	ctx = visit(t, player(t)+"/#sandbox/paxos/1?v=7&at=2s&faults=crash,start=390ms,end=700ms,target=S5;request,at=400ms,from=C1,to=S1")
+	ctx = visit(t, player(t)+"/#sandbox/paxos/1?v=8&at=2s&faults=crash,start=390ms,end=700ms,target=S5;request,at=400ms,from=C1,to=S1")
 	await(t, ctx, scene+`.servers.map((s) => s.entry(1).term).join() === "1.1,1.1,1.1,1.1,"`)
 }
 

@@ -234,14 +234,14 @@ func TestCaptionsOfFaults(t *testing.T) {
 		t.Run(protocol, func(t *testing.T) {
 			var links []string
 			for _, faults := range faultCases {
-				links = append(links, fmt.Sprintf("sandbox/%s/1?v=7&set=duration=2s&faults=%s;%s", protocol, faults, requests))
+				links = append(links, fmt.Sprintf("sandbox/%s/1?v=8&set=duration=2s&faults=%s;%s", protocol, faults, requests))
 			}
 			// These runs have pre-votes, pipelining and snapshots, and are too busy for slow playback.
 			for _, faults := range []string{
 				"partition,start=400ms,end=1100ms,side=leader",
 				"pause,start=400ms,end=1s,target=leader;wipe,start=1200ms,end=1400ms,target=S3",
 			} {
-				links = append(links, fmt.Sprintf("steady/%s/1?v=7&set=servers=3;duration=2s;rate=100;snapshot-every=20;loss=0.05&faults=%s", protocol, faults))
+				links = append(links, fmt.Sprintf("steady/%s/1?v=8&set=servers=3;duration=2s;rate=100;snapshot-every=20;loss=0.05&faults=%s", protocol, faults))
 			}
 			reported, checked := make(problems), 0
 			for batch := range slices.Chunk(links, 20) { // a tab has a time limit
@@ -334,7 +334,7 @@ func checkPlayback(f facts, caption string, steps []*step, now time.Duration) er
 
 // The checker rejects captions that are false, or that it does not understand.
 func TestCaptionCheckerRejects(t *testing.T) {
-	w, _ := witnessRun(t, "sandbox/raft/1?v=7&set=duration=1s&faults=pause,start=500ms,target=S1", 540*time.Millisecond)
+	w, _ := witnessRun(t, "sandbox/raft/1?v=8&set=duration=1s&faults=pause,start=500ms,target=S1", 540*time.Millisecond)
 	p := w.probes[len(w.probes)-1]
 	f := facts{now: p.state, step: w.steps[p.Event-1]}
 	if err := f.check("S1 is the leader in term 1, but it is paused."); err != nil {

@@ -17,10 +17,10 @@ import (
 
 const (
 	// In beforeStaleRead, S3 is isolated and has missed the second write.
-	beforeStaleRead = "sandbox-reads/raft/1?v=7&set=reads=local&faults=request,at=250ms,from=C1;request,at=345ms,from=C1;" +
+	beforeStaleRead = "sandbox-reads/raft/1?v=8&set=reads=local&faults=request,at=250ms,from=C1;request,at=345ms,from=C1;" +
 		"partition,start=380ms,side=S3;request,at=407ms,from=C1"
 	staleRead = beforeStaleRead + ";request,at=470ms,from=C1,to=S3"
-	wipedS2   = "sandbox/raft/1?v=7&faults=wipe,start=301ms,end=801ms,target=S2"
+	wipedS2   = "sandbox/raft/1?v=8&faults=wipe,start=301ms,end=801ms,target=S2"
 
 	redCaption = `(document.querySelector("#said.bad")?.textContent ?? "")`
 )
@@ -48,8 +48,8 @@ func TestSignsDescribeTheRunUpToTheCursor(t *testing.T) {
 		},
 		wipedS2 + "&at=300ms":     {"Terms Never": "✓", "Liveness": "?"},
 		wipedS2 + "&at=violation": {"Terms Never": "?", "Liveness": "?", "Linearizability": "✓"},
-		"sandbox/raft/1?v=7&faults=crash,start=400ms,target=S1+S2+S3;request,at=500ms,from=C1&at=1s": {"Liveness": "?", "Log Matching": "✓"},
-		"leader-crash/raft/7?v=7&at=1s": {"Liveness": "✓", "Linearizability": "✓"},
+		"sandbox/raft/1?v=8&faults=crash,start=400ms,target=S1+S2+S3;request,at=500ms,from=C1&at=1s": {"Liveness": "?", "Log Matching": "✓"},
+		"leader-crash/raft/7?v=8&at=1s": {"Liveness": "✓", "Linearizability": "✓"},
 	} {
 		ctx := visit(t, address+"/#"+link)
 		for name, want := range signs {
@@ -94,7 +94,7 @@ func TestStoppedRunAcceptsNoAction(t *testing.T) {
 
 func TestRecoveryEndsShadedFault(t *testing.T) {
 	const faults = "crash,start=352ms,target=S1;partition,start=544ms,side=S4;recovery,at=899ms,target=S1,of=power;recovery,at=1s,target=all,of=links"
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&faults="+faults)
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&faults="+faults)
 	for ms, want := range map[float64][2]bool{700: {true, true}, 990: {false, true}, 1500: {false, false}} {
 		seek(t, ctx, ms)
 		image := ask[string](t, ctx, `play.picture().text`)
@@ -105,7 +105,7 @@ func TestRecoveryEndsShadedFault(t *testing.T) {
 }
 
 func TestComparisonListsTheActionsOfBothRuns(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=500ms~vs~sandbox/paxos/3?v=7")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=500ms~vs~sandbox/paxos/3?v=8")
 	do(t, ctx, click(`[data-action="crash"]`))
 	await(t, ctx, `document.querySelectorAll("#faults li").length === 2`)
 	wantTexts(t, ctx, "#faults .plain", "Paxos: S2 down", "Raft: S1 down")
@@ -117,12 +117,12 @@ func TestProtocolMenuKeepsSettings(t *testing.T) {
 	ctx := visit(t, player(t)+"/#"+beforeStaleRead)
 	resize(t, ctx, 390, 844)
 	do(t, ctx, setValue("#protocol", "paxos"))
-	await(t, ctx, `play.link().startsWith("sandbox-reads/paxos/1?v=7&set=reads=local")`)
+	await(t, ctx, `play.link().startsWith("sandbox-reads/paxos/1?v=8&set=reads=local")`)
 	await(t, ctx, `document.body.innerText.includes("reads=local")`)
 }
 
 func TestResumedLeaderStepsDown(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&faults=pause,start=400ms,target=S1&at=900ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&faults=pause,start=400ms,target=S1&at=900ms")
 	do(t, ctx, evaluate(`play.act({ kind: "restart", server: 0 })`))
 	await(t, ctx, `document.querySelector("#said").textContent.startsWith("S1 has resumed and stepped down.")`)
 }
@@ -133,7 +133,7 @@ func TestPlaygroundShowsNoteAboutOldLink(t *testing.T) {
 }
 
 func TestMessageDescriptionNamesItsCommand(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/paxos/1?v=7&faults=request,at=250ms,from=C1,to=S1&at=270ms")
+	ctx := visit(t, player(t)+"/#sandbox/paxos/1?v=8&faults=request,at=250ms,from=C1,to=S1&at=270ms")
 	await(t, ctx, `[...document.querySelectorAll(".spot.message")].some((spot) => spot.ariaLabel.endsWith("Accept 1.1: x←1"))`)
 }
 
@@ -158,7 +158,7 @@ func TestStepModeWorksAfterMistypedLink(t *testing.T) {
 }
 
 func TestQueueShowsCountsAndWaivedProperty(t *testing.T) {
-	ctx := visit(t, player(t)+"/#queue-unknown-receive/raft/1?v=7")
+	ctx := visit(t, player(t)+"/#queue-unknown-receive/raft/1?v=8")
 	await(t, ctx, `/never delivered\s+54\s/.test(play.find("#counts").innerText)`)
 	await(t, ctx, resultOfCheck("Lost Message")+`.startsWith("–")`)
 	picture(t, ctx, "queue-counts")
@@ -192,7 +192,7 @@ func TestCrossWaitsForTheTimeOfItsViolation(t *testing.T) {
 }
 
 func TestMenusReturnToShownRunAfterInvalidSeed(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8")
 	do(t, ctx, evaluate(`play.find("#seed").value = "x"`), setValue("#protocol", "paxos"))
 	await(t, ctx, `play.find("#problem").textContent.includes("seed")`)
 	if got := ask[string](t, ctx, `play.find("#protocol").value + play.find("#seed").value`); got != "raft1" {
@@ -201,7 +201,7 @@ func TestMenusReturnToShownRunAfterInvalidSeed(t *testing.T) {
 }
 
 func TestOnlyPlaybackIsCalledPause(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms")
 	press(t, ctx, "1")
 	if all := ask[[]string](t, ctx, controls); slices.Contains(all, "Pause") || !slices.Contains(all, "Pause the server") {
 		t.Errorf("unexpected controls of a paused player: %q", all)

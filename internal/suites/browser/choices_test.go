@@ -14,7 +14,7 @@ func TestMessageClickMatchesTooltip(t *testing.T) {
 		card = `play.find(".cluster .card:not([hidden])").textContent`
 	)
 	for _, canDrop := range []bool{true, false} {
-		ctx := visitCalmly(t, player(t)+"/#sandbox/raft/1?v=7&at=402ms&faults=request,at=400ms,from=C1,to=S1")
+		ctx := visitCalmly(t, player(t)+"/#sandbox/raft/1?v=8&at=402ms&faults=request,at=400ms,from=C1,to=S1")
 		if !canDrop {
 			do(t, ctx, evaluate(`play.introduce({buttons: ["crash"]})`))
 		}
@@ -31,7 +31,7 @@ func TestMessageClickMatchesTooltip(t *testing.T) {
 }
 
 func TestNewScenarioOpensWithItsDefaultView(t *testing.T) {
-	ctx := visitCalmly(t, player(t)+"/#queue-playground/raft/1?v=7")
+	ctx := visitCalmly(t, player(t)+"/#queue-playground/raft/1?v=8")
 	do(t, ctx, click("#service-servers"))
 	press(t, ctx, "2", "k")
 	await(t, ctx, `play.link().includes("crash") && !play.service.shown() && play.state.selected.server === 1`)

@@ -16,9 +16,9 @@ func enter(selector, text string) chromedp.Action[chromedp.Void] {
 const problem = `(document.querySelector("#problem:not([hidden])")?.textContent ?? "")`
 
 func TestEnterRunsSeed(t *testing.T) {
-	ctx := visit(t, player(t)+"/#steady/raft/1?v=7&set=duration=1s")
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=8&set=duration=1s")
 	do(t, ctx, evaluate(`window.notReloaded = true`), enter("#seed", "7"))
-	awaitRuns(t, ctx, "steady/raft/7?v=7&set=duration=1s")
+	awaitRuns(t, ctx, "steady/raft/7?v=8&set=duration=1s")
 	for _, seed := range []string{"2.5", "-1", "x", "1/2", "1?v=1", "18446744073709551616"} {
 		do(t, ctx, evaluate(`play.complain("")`), enter("#seed", seed))
 		await(t, ctx, problem+`.includes("from 0 to 18446744073709551615")`)
@@ -26,12 +26,12 @@ func TestEnterRunsSeed(t *testing.T) {
 	do(t, ctx, enter("#seed", "7"))
 	await(t, ctx, `window.notReloaded && !`+problem)
 	do(t, ctx, click("#undo")) // entering the same seed again was not a change
-	awaitRuns(t, ctx, "steady/raft/1?v=7&set=duration=1s")
+	awaitRuns(t, ctx, "steady/raft/1?v=8&set=duration=1s")
 }
 
 func TestEnterPerformsActionOfField(t *testing.T) {
 	const field = `[name="clock-jump by"]`
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms")
 	press(t, ctx, "2")
 	do(t, ctx, click("#actions summary"), enter(field, "5"))
 	await(t, ctx, problem+`.includes("want a duration")`)

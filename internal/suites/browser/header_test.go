@@ -36,7 +36,7 @@ func TestSameHeaderOnAllPages(t *testing.T) {
 }
 
 func TestHeaderWithAllToolsFitsProjector(t *testing.T) {
-	ctx := visit(t, player(t)+"/#steady/raft/1?v=7&set=duration=1s")
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=8&set=duration=1s")
 	const height = `document.querySelector("header").offsetHeight`
 	do(t, ctx, evaluate(`play.act({kind: "crash", server: 1})`), visible("#undo"))
 	if got := ask[int](t, ctx, height); got > 60 {

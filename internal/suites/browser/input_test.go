@@ -113,7 +113,7 @@ func setValue(selector, value string) chromedp.Action[chromedp.Void] {
 // If the leader crashes while the mouse button is down, the page redraws the neighbouring buttons.
 // The click must still register.
 func TestClickSurvivesRedraw(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms&faults=crash,start=500ms,target=S1")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms&faults=crash,start=500ms,target=S1")
 	const button = `#actions [data-action="request"]`
 	mouse := func(kind input.DispatchMouseEventType) chromedp.Action[chromedp.Void] {
 		return atMiddleOf(button, func(x, y float64) chromedp.Action[chromedp.Void] {

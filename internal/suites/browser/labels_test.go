@@ -37,7 +37,7 @@ const cutOff = `[...document.querySelectorAll("body *")].filter(e => e.checkVisi
 	(e.scrollWidth > e.clientWidth + 1 || e.getBoundingClientRect().right > innerWidth + 1 || getComputedStyle(e).overflowY === "hidden" && e.scrollHeight > e.clientHeight + 1)).map(e => e.outerHTML.slice(0, 100))`
 
 func TestServerPanelKeepsShortValuesOnOneLine(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=346ms~vs~sandbox/paxos/1?v=7")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=346ms~vs~sandbox/paxos/1?v=8")
 	press(t, ctx, "1")
 	await(t, ctx, `play.find("aside #facts dd")`)
 	picture(t, ctx, "server-panel")
@@ -54,7 +54,7 @@ func TestServerPanelKeepsShortValuesOnOneLine(t *testing.T) {
 // TestNoLabelsCollide renders runs and traces at the sizes of a projector, a lesson's player and a phone.
 func TestNoLabelsCollide(t *testing.T) {
 	const faults = "&faults=request,at=400ms,from=C1;partition,start=600ms,side=S1+S2;request,at=1s,from=C1,to=S1;crash,start=1.3s,target=S4;pause,start=1.5s,target=S2;partition,start=1.7s,side=S3"
-	ctx := visit(t, player(t)+"/#sandbox/raft/2?v=7")
+	ctx := visit(t, player(t)+"/#sandbox/raft/2?v=8")
 	do(t, ctx, evaluate(collisions))
 	check := func(name, script string) {
 		t.Helper()
@@ -68,7 +68,7 @@ func TestNoLabelsCollide(t *testing.T) {
 			t.Errorf("%s: %q", name, found[:min(len(found), 12)])
 		}
 	}
-	for _, link := range []string{"sandbox/raft/1?v=7" + faults, "sandbox/paxos/1?v=7" + faults, "minority-partition/raft/1?v=7", "stale-lease/raft/1?v=7", "duels/synod/1?v=7"} {
+	for _, link := range []string{"sandbox/raft/1?v=8" + faults, "sandbox/paxos/1?v=8" + faults, "minority-partition/raft/1?v=8", "stale-lease/raft/1?v=8", "duels/synod/1?v=8"} {
 		check(link, fmt.Sprintf(`await play.open(%q);
 			const [run] = play.state.runs;
 			for (const mark of play.marks(run, "").filter(m => m.kind !== "commit").slice(0, 16).filter((m, i) => i %% 2)) {

@@ -15,7 +15,7 @@ func TestFirstScreenKeepsItsLayout(t *testing.T) {
 	)
 	address := player(t)
 	for _, size := range [][2]int64{{1366, 680}, {390, 664}} {
-		ctx := visit(t, address+"/#sandbox/raft/1?v=7&at=400ms")
+		ctx := visit(t, address+"/#sandbox/raft/1?v=8&at=400ms")
 		resize(t, ctx, size[0], size[1])
 		want := ask[string](t, ctx, boxes)
 		for _, button := range []string{`[data-action="request"]`, `[data-action="crash"]`, `[data-action="split"]`, "#undo"} {
@@ -35,6 +35,6 @@ func TestLogGridFitsItsContents(t *testing.T) {
 		play.drawLogs(pen, 580, 400, ` + scene + `);
 		return pen.parts.map(part => />([^<]*)<\/text>/.exec(part)?.[1]).filter(Boolean).join(" ");
 	})()`
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms")
 	await(t, ctx, indexes+`.startsWith("index 1 2 3 S1")`)
 }

@@ -13,12 +13,12 @@ import (
 var update = flag.Bool("update", false, "regenerate the manual's screenshots")
 
 func TestManualShowsCluster(t *testing.T) {
-	ctx := visitCalmly(t, player(t)+"/#sandbox/raft/1?v=7&faults=crash,start=1s,target=leader&at=election:2")
+	ctx := visitCalmly(t, player(t)+"/#sandbox/raft/1?v=8&faults=crash,start=1s,target=leader&at=election:2")
 	compareWithManual(t, ctx, "play")
 }
 
 func TestManualShowsQueue(t *testing.T) {
-	ctx := visitCalmly(t, player(t)+"/#queue-playground/raft/1?v=7")
+	ctx := visitCalmly(t, player(t)+"/#queue-playground/raft/1?v=8")
 	await(t, ctx, saidNow+`.includes("until you publish")`)
 	pressAction(t, ctx, "Publish")
 	await(t, ctx, `document.querySelector("#service-actions input")`)

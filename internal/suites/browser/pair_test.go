@@ -14,8 +14,8 @@ const (
 	// captions evaluates to the captions of two compared runs.
 	captions = `[...document.querySelectorAll(".run-caption")].map((line) => line.textContent)`
 
-	raftFailover  = "sandbox/raft/1?v=7&faults=request,at=300ms,from=C1;crash,start=400ms,target=S1"
-	paxosFailover = "sandbox/paxos/1?v=7&faults=request,at=300ms,from=C1;crash,start=400ms,target=S1"
+	raftFailover  = "sandbox/raft/1?v=8&faults=request,at=300ms,from=C1;crash,start=400ms,target=S1"
+	paxosFailover = "sandbox/paxos/1?v=8&faults=request,at=300ms,from=C1;crash,start=400ms,target=S1"
 )
 
 type playedStep struct {
@@ -80,7 +80,7 @@ func TestPairKeepsEachCaptionDuringPlayback(t *testing.T) {
 }
 
 func TestPairInspectsAndDropsMessageOfSecondRun(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&faults=request,at=250ms,from=C1,to=S1&at=270ms~vs~sandbox/paxos/1?v=7&faults=request,at=250ms,from=C1,to=S1")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&faults=request,at=250ms,from=C1,to=S1&at=270ms~vs~sandbox/paxos/1?v=8&faults=request,at=250ms,from=C1,to=S1")
 	at := resultOf(t, ctx, pollFor[[2]float64](`(box => [box.x + box.width / 2, box.y + box.height / 2])(
 		document.querySelector('.run:last-child .spot.message[aria-label$="x←1"]').getBoundingClientRect())`))
 	do(t, ctx, chromedp.MouseClickXY(at[0], at[1]))
@@ -121,7 +121,7 @@ func TestPairShowsHeadingsCaptionsAndCommands(t *testing.T) {
 
 // The keys of compared runs have no space for all message types of Paxos, but must name the visible types.
 func TestPairKeysNameVisibleMessages(t *testing.T) {
-	const faults = "?v=7&faults=request,at=303ms,from=C1;crash,start=509ms,target=S1"
+	const faults = "?v=8&faults=request,at=303ms,from=C1;crash,start=509ms,target=S1"
 	ctx := visit(t, player(t)+"/#sandbox/raft/1"+faults+"&at=915.138628ms~vs~sandbox/paxos/1"+faults)
 	resize(t, ctx, 1366, 768)
 	picture(t, ctx, "pair-keys")
@@ -180,7 +180,7 @@ func TestWaitingRunKeepsItsLatestStep(t *testing.T) {
 
 // A server that exists in only one of the runs can be selected and crashed.
 func TestPairWithDifferentServers(t *testing.T) {
-	const three, five = "sandbox/raft/1?v=7&set=servers=3", "sandbox/paxos/1?v=7"
+	const three, five = "sandbox/raft/1?v=8&set=servers=3", "sandbox/paxos/1?v=8"
 	for _, link := range []string{three + "&at=400ms~vs~" + five, five + "&at=400ms~vs~" + three} {
 		ctx := visit(t, player(t)+"/#"+link)
 		press(t, ctx, "5")
@@ -191,8 +191,8 @@ func TestPairWithDifferentServers(t *testing.T) {
 }
 
 func TestCompareMenuListsProtocolsFirst(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/paxos/1?v=7")
-	do(t, ctx, evaluate(`location.hash = "sandbox/raft/1?v=7"`))
+	ctx := visit(t, player(t)+"/#sandbox/paxos/1?v=8")
+	do(t, ctx, evaluate(`location.hash = "sandbox/raft/1?v=8"`))
 	await(t, ctx, `play.link().startsWith("sandbox/raft")`)
 	do(t, ctx, evaluate(`play.showTools(true)`), click("#compare summary"), visible("#compare button"))
 	entries := ask[[]string](t, ctx, `[...document.querySelectorAll("#compare button")].map((b) => b.textContent)`)

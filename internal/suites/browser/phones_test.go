@@ -31,9 +31,9 @@ const layoutProblems = `(() => {
 func TestPhonesShowClusterInBothOrientations(t *testing.T) {
 	address := player(t)
 	for name, link := range map[string]string{
-		"run":   "steady/raft/1?v=7&set=duration=1s&at=election",
-		"pair":  "sandbox/raft/1?v=7&at=400ms~vs~sandbox/paxos/1?v=7",
-		"queue": "queue-playground/raft/1?v=7",
+		"run":   "steady/raft/1?v=8&set=duration=1s&at=election",
+		"pair":  "sandbox/raft/1?v=8&at=400ms~vs~sandbox/paxos/1?v=8",
+		"queue": "queue-playground/raft/1?v=8",
 		"step":  "step/figure-8/42",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -60,7 +60,7 @@ func TestPairKeepsCaptionsAndActionsOnScreen(t *testing.T) {
 		const { x, y, width, height } = e.getBoundingClientRect();
 		return [y + 2, y + height - 2].some((edge) => !e.contains(document.elementFromPoint(x + width / 2, edge)));
 	}).map((e) => e.textContent)`
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=346ms~vs~sandbox/paxos/1?v=7")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=346ms~vs~sandbox/paxos/1?v=8")
 	for _, phone := range phones {
 		resize(t, ctx, phone[0], phone[1])
 		for run := range 2 {
@@ -77,13 +77,13 @@ func TestPairKeepsCaptionsAndActionsOnScreen(t *testing.T) {
 	resize(t, ctx, 1280, 720)
 	await(t, ctx, `document.querySelectorAll(".run > .run-caption").length === 2 && play.find("#player > #actions")`)
 	resize(t, ctx, 390, 844)
-	do(t, ctx, evaluate(`location.hash = "sandbox/raft/1?v=7&at=346ms"`))
+	do(t, ctx, evaluate(`location.hash = "sandbox/raft/1?v=8&at=346ms"`))
 	await(t, ctx, `!play.find(".run-caption") && play.find("#player > #said").checkVisibility() && play.find("#player > #actions")`)
 }
 
 // In landscape, there is no space above the actions for their menu.
 func TestActionMenuInLandscape(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms")
 	resize(t, ctx, 844, 390)
 	press(t, ctx, "2")
 	do(t, ctx, click("#actions summary"))

@@ -125,7 +125,7 @@ func picture(t *testing.T, ctx context.Context, name string) {
 
 // Keyboard shortcuts work without a prior click to focus the page.
 func TestPlayerKeys(t *testing.T) {
-	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=7&at=event:5000")
+	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=8&at=event:5000")
 	for _, step := range []struct {
 		key, want string
 	}{
@@ -151,7 +151,7 @@ func TestPlayerKeys(t *testing.T) {
 
 // The page resolves a link's position to the same event and time as package play does.
 func TestPlayerPositions(t *testing.T) {
-	link, err := recording.ParseLink("leader-crash/raft/7?v=7")
+	link, err := recording.ParseLink("leader-crash/raft/7?v=8")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,16 +159,16 @@ func TestPlayerPositions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=7")
+	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=8")
 	for _, name := range []string{"election", "election:2", "vote:3", "commit:7", "fault:2", "end:1", "crash", "event:512", "1.25s", "0h0m2s30ms"} {
 		want, err := run.Find(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		do(t, ctx, evaluate(fmt.Sprintf(`location.hash = "leader-crash/raft/7?v=7&at=%s"`, name)))
+		do(t, ctx, evaluate(fmt.Sprintf(`location.hash = "leader-crash/raft/7?v=8&at=%s"`, name)))
 		await(t, ctx, fmt.Sprintf(`play.state.events[0] === %d && play.state.time === %d`, want.Event, want.At))
 	}
-	do(t, ctx, evaluate(`location.hash = "leader-crash/raft/7?v=7&at=election:99"`))
+	do(t, ctx, evaluate(`location.hash = "leader-crash/raft/7?v=8&at=election:99"`))
 	await(t, ctx, `document.querySelector("#problem").textContent.includes("election:99")`)
 }
 
@@ -176,7 +176,7 @@ func TestPlayerPositions(t *testing.T) {
 // on a phone, and that its touch targets are large enough.
 func TestPlayerFits(t *testing.T) {
 	address := player(t)
-	for _, link := range []string{"sandbox/raft/1?v=7&at=commit", "leader-crash/raft/7?v=7&at=election:2", "leader-crash/paxos/7?v=7&at=crash", "leader-crash/raft/7?v=7&at=election:2~vs~leader-crash/paxos/7?v=7"} {
+	for _, link := range []string{"sandbox/raft/1?v=8&at=commit", "leader-crash/raft/7?v=8&at=election:2", "leader-crash/paxos/7?v=8&at=crash", "leader-crash/raft/7?v=8&at=election:2~vs~leader-crash/paxos/7?v=8"} {
 		ctx := visit(t, address+"/#"+link)
 		for _, size := range [][2]int64{{1400, 900}, {1280, 720}, {390, 844}} {
 			resize(t, ctx, size[0], size[1])
@@ -202,7 +202,7 @@ func TestPlayerFits(t *testing.T) {
 
 // TestPlayerLabels checks that every control has an accessible name for screen readers.
 func TestPlayerLabels(t *testing.T) {
-	ctx := visit(t, player(t)+"/#steady/raft/1?v=7")
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=8")
 	nameless := ask[[]string](t, ctx, `[...document.querySelectorAll("button,input,select,textarea,canvas,summary,[role=group],dialog")].filter(e => !(e.getAttribute("aria-label") || e.ariaLabel || e.getAttribute("aria-labelledby") || e.getAttribute("aria-hidden") || e.textContent.trim() && !e.matches("select") || e.closest("label"))).map(e => e.outerHTML.slice(0, 80))`)
 	if len(nameless) > 0 {
 		t.Errorf("controls without an accessible name: %q", nameless)
@@ -211,7 +211,7 @@ func TestPlayerLabels(t *testing.T) {
 
 // When the player shows two runs side by side, a single playback cursor controls both.
 func TestPlayerPair(t *testing.T) {
-	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=7&at=crash~vs~leader-crash/paxos/7?v=7")
+	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=8&at=crash~vs~leader-crash/paxos/7?v=8")
 	press(t, ctx, kb.ArrowRight, kb.ArrowRight, kb.ArrowRight, kb.ArrowLeft)
 	apart := ask[[]float64](t, ctx, `play.state.runs.map((run, i) => run.time(play.state.events[i] + 1) - play.state.time)`)
 	for i, next := range apart {
@@ -227,7 +227,7 @@ func TestPlayerPair(t *testing.T) {
 
 // TestPlayerPairSharesFaults crashes the leader of each run with one click, and removes both crashes with another.
 func TestPlayerPairSharesFaults(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms~vs~sandbox/paxos/1?v=7")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms~vs~sandbox/paxos/1?v=8")
 	leaders := ask[string](t, ctx, `play.state.runs.map((run, i) => play.leaders(play.sceneOf(run, play.state.events[i], play.state.time))[0]).join()`)
 	do(t, ctx, click(`#actions [data-action="crash"]`))
 	await(t, ctx, `play.state.runs.every((run) => run.recording.faults.length === 1)`)
@@ -241,7 +241,7 @@ func TestPlayerPairSharesFaults(t *testing.T) {
 
 // TestPlayerExportsImage exports an image whose title contains markup.
 func TestPlayerExportsImage(t *testing.T) {
-	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=7&at=election:2")
+	ctx := visit(t, player(t)+"/#leader-crash/raft/7?v=8&at=election:2")
 	const title = `<b>"Terms" & votes</b>`
 	do(t, ctx, evaluate(fmt.Sprintf(`document.querySelector("#lecture-title").value = %q`, title)))
 	svg := ask[string](t, ctx, `play.picture().text`)
@@ -271,8 +271,8 @@ func TestPlayerExplainsInvalidLink(t *testing.T) {
 	for link, want := range map[string]string{
 		"leader-crash/raft":            "scenario/protocol/seed",
 		"leader-crash/raft/seven":      "seed",
-		"no-such-scenario/raft/7?v=7":  "no-such-scenario",
-		"steady/raft/7?v=7&faults=fly": "fly",
+		"no-such-scenario/raft/7?v=8":  "no-such-scenario",
+		"steady/raft/7?v=8&faults=fly": "fly",
 	} {
 		ctx := visit(t, address+"/#"+link)
 		if got := ask[string](t, ctx, `document.querySelector("#problem:not([hidden])").textContent`); !strings.Contains(got, want) {
@@ -398,7 +398,7 @@ func TestPlayerRecordings(t *testing.T) {
 // rewinds, and shares the link.
 func TestStudent(t *testing.T) {
 	address := player(t)
-	ctx := visit(t, address+"/#steady/raft/7?v=7")
+	ctx := visit(t, address+"/#steady/raft/7?v=8")
 	do(t, ctx, click("#play"))
 	await(t, ctx, `play.state.time > 0`)
 	press(t, ctx, " ", "e")
@@ -451,7 +451,7 @@ func TestPlayerShowsMostRecentLink(t *testing.T) {
 				play.call = async (name, values) => {
 					const answer = await call(name, values);
 					if (name !== "run" || held.length === 2) return answer;
-					location.hash = "steady/paxos/2?v=7&at=400ms";
+					location.hash = "steady/paxos/2?v=8&at=400ms";
 					await new Promise(release => { if (held.push(release) === 2) ` + order + `.forEach(r => r()); });
 					return answer;
 				};
@@ -460,9 +460,9 @@ func TestPlayerShowsMostRecentLink(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			do(t, ctx, chromedp.Navigate(address+"/#steady/raft/1?v=7"))
+			do(t, ctx, chromedp.Navigate(address+"/#steady/raft/1?v=8"))
 			await(t, ctx, `play.state.runs.length > 0`)
-			if got := ask[string](t, ctx, `play.link() + " " + play.state.time`); !strings.HasPrefix(got, "steady/paxos/2?v=7") || !strings.HasSuffix(got, " 400000000") {
+			if got := ask[string](t, ctx, `play.link() + " " + play.state.time`); !strings.HasPrefix(got, "steady/paxos/2?v=8") || !strings.HasSuffix(got, " 400000000") {
 				t.Errorf("the page shows %s", got)
 			}
 		})
@@ -471,7 +471,7 @@ func TestPlayerShowsMostRecentLink(t *testing.T) {
 
 // A long log shows fewer entries rather than omitting their commands.
 func TestLongLogShowsCommands(t *testing.T) {
-	ctx := visit(t, player(t)+"/#steady/raft/1?v=7&set=duration=1500ms;servers=3;rate=200;read-share=0&at=1400ms")
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=8&set=duration=1500ms;servers=3;rate=200;read-share=0&at=1400ms")
 	await(t, ctx, scene+`.servers[0].last > 100`)
 	picture(t, ctx, "long-log")
 	commands := ask[int](t, ctx, `(() => {

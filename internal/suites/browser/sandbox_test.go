@@ -93,7 +93,7 @@ func TestPartitionLeavesARunningMajority(t *testing.T) {
 		{"after a crash", "&faults=crash,start=600ms,target=S1", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			ctx := visit(t, address+"/#sandbox/raft/1?v=7"+c.faults)
+			ctx := visit(t, address+"/#sandbox/raft/1?v=8"+c.faults)
 			seek(t, ctx, 1500)
 			old := ask[int](t, ctx, `play.leaders(`+scene+`)[0]`)
 			clickAction(t, ctx, "split", "partition,start=")
@@ -136,7 +136,7 @@ func TestPlaceholderWhileEngineLoads(t *testing.T) {
 	t.Cleanup(server.Close)
 	t.Cleanup(func() { close(done) })
 	for scenario, want := range map[string]bool{"queue-poison": false, "leader-crash": true} {
-		ctx := read(t, server.URL+"/#"+scenario+"/raft/1?v=7")
+		ctx := read(t, server.URL+"/#"+scenario+"/raft/1?v=8")
 		until(t, ctx, fmt.Sprintf(`document.querySelector("#scenario").value === %q`, scenario))
 		if got := ask[bool](t, ctx, `Boolean(document.querySelector(".cluster"))`); got != want {
 			t.Errorf("%s shows a cluster: %t", scenario, got)
@@ -146,7 +146,7 @@ func TestPlaceholderWhileEngineLoads(t *testing.T) {
 
 // TestEmbeddedPlayer steps through an election in a lesson's player, which describes each step in one sentence.
 func TestEmbeddedPlayer(t *testing.T) {
-	ctx := visit(t, player(t)+"/?embed#sandbox/raft/1?v=7")
+	ctx := visit(t, player(t)+"/?embed#sandbox/raft/1?v=8")
 	if ask[bool](t, ctx, `playedAtFirst`) {
 		t.Error("the embedded player must start paused")
 	}
@@ -174,7 +174,7 @@ func TestEmbeddedPlayer(t *testing.T) {
 
 // TestStepThroughStaleRead steps through the run of lesson 3, which includes 50 heartbeats.
 func TestStepThroughStaleRead(t *testing.T) {
-	ctx := visit(t, player(t)+"/?embed#sandbox-reads/backup/1?v=7&at=300ms&faults=request,at=300ms,from=C1,to=S1;request,at=400ms,from=C1,to=S1;"+
+	ctx := visit(t, player(t)+"/?embed#sandbox-reads/backup/1?v=8&at=300ms&faults=request,at=300ms,from=C1,to=S1;request,at=400ms,from=C1,to=S1;"+
 		"partition,start=500ms,side=S1;request,at=900ms,from=C1,to=S2;request,at=1s,from=C1,to=S1")
 	told := ""
 	for range 36 {
@@ -192,7 +192,7 @@ func TestStepThroughStaleRead(t *testing.T) {
 // TestGestures inspects a message with one click and drops it with another, drags the mouse to partition the
 // network, and then writes to both leaders.
 func TestGestures(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=election")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=election")
 	seek(t, ctx, ask[float64](t, ctx, `play.state.time / 1e6 + 8`))
 	// at evaluates an expression for points in the cluster view, and converts them to screen coordinates.
 	at := func(places string) [][2]float64 {
@@ -237,7 +237,7 @@ func TestGestures(t *testing.T) {
 
 // The log view shows where the logs diverge, even if the old leader has since appended many entries.
 func TestLogsShowWhereTheyDiffer(t *testing.T) {
-	ctx := visit(t, player(t)+"/#minority-partition/raft/1?v=7&at=election:2")
+	ctx := visit(t, player(t)+"/#minority-partition/raft/1?v=8&at=election:2")
 	seek(t, ctx, ask[float64](t, ctx, `play.state.time / 1e6 + 1000`))
 	await(t, ctx, `(() => {
 		const {servers} = `+scene+`, columns = play.logColumns(servers, 7), terms = i => new Set(servers.map(s => s.entry(i)?.term)).size;
@@ -247,7 +247,7 @@ func TestLogsShowWhereTheyDiffer(t *testing.T) {
 
 // TestPartitionWallSeparatesGroups checks the wall that is drawn for every partition of five servers into two groups.
 func TestPartitionWallSeparatesGroups(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/2?v=7")
+	ctx := visit(t, player(t)+"/#sandbox/raft/2?v=8")
 	wrong := ask[[]string](t, ctx, `[...Array(15).keys()].flatMap((n) => [true, false].flatMap((clients) => {
 		const all = [0, 1, 2, 3, 4], apart = (a, b) => (n + 1 >> a & 1) !== (n + 1 >> b & 1), pairs = all.flatMap(a => all.slice(a + 1).map(b => [a, b]));
 		const cut = new Set(pairs.filter(p => apart(...p)).flatMap(([a, b]) => [a + " " + b, b + " " + a])), {ring, walls} = play.divide(play.ring(5, clients, 2, 600, 400), play.sides(5, cut));
@@ -260,7 +260,7 @@ func TestPartitionWallSeparatesGroups(t *testing.T) {
 
 // A wiped disk appears empty even while its server is still down.
 func TestWipedDisk(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=450ms&faults=crash,start=400ms,target=S2;wipe,start=500ms,end=600ms,target=S2")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=450ms&faults=crash,start=400ms,target=S2;wipe,start=500ms,end=600ms,target=S2")
 	await(t, ctx, scene+`.servers[1].last === 1`)
 	seek(t, ctx, 700)
 	await(t, ctx, scene+`.servers[1].last === 0`)
@@ -269,7 +269,7 @@ func TestWipedDisk(t *testing.T) {
 // A lecture title is saved for each link, not for each scenario, and is kept when the user performs an action.
 func TestLectureTitles(t *testing.T) {
 	const title = `document.querySelector("#lecture-title").value`
-	address := player(t) + "/#sandbox/raft/1?v=7&at=500ms&faults=crash,start=400ms,target="
+	address := player(t) + "/#sandbox/raft/1?v=8&at=500ms&faults=crash,start=400ms,target="
 	ctx := visit(t, address+"S2")
 	do(t, ctx, evaluate(title+` = "A follower crashes"; document.querySelector("#lecture-title").dispatchEvent(new Event("input"))`))
 	clickAction(t, ctx, "restart", "of=power")
@@ -279,7 +279,7 @@ func TestLectureTitles(t *testing.T) {
 }
 
 func TestTitleDescribesAddedFaults(t *testing.T) {
-	ctx := visit(t, player(t)+"/#steady/raft/1?v=7&faults=crash,start=1s,target=S1")
+	ctx := visit(t, player(t)+"/#steady/raft/1?v=8&faults=crash,start=1s,target=S1")
 	if got := ask[string](t, ctx, `document.querySelector("#runs h2").textContent + document.title + play.captions().title`); strings.Contains(got, "Nothing goes wrong") || !strings.Contains(got, "S1 down") {
 		t.Errorf("the titles are %q", got)
 	}

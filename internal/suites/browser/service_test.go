@@ -60,7 +60,7 @@ func visitCalmly(t *testing.T, address string) context.Context {
 }
 
 func TestQueuePlayground(t *testing.T) {
-	ctx := visitCalmly(t, player(t)+"/#queue-playground/raft/1?v=7")
+	ctx := visitCalmly(t, player(t)+"/#queue-playground/raft/1?v=8")
 	await(t, ctx, saidNow+`.includes("until you publish")`)
 	perform(t, ctx, "Lose an acknowledgement", "do=lose-ack")
 
@@ -97,7 +97,7 @@ func TestQueuePlayground(t *testing.T) {
 
 // TestFollowQueueMessage follows one message among hundreds, across multiple chunks of the recording.
 func TestFollowQueueMessage(t *testing.T) {
-	ctx := visitCalmly(t, player(t)+"/#queue-slow-consumer/raft/1?v=7&at=1s")
+	ctx := visitCalmly(t, player(t)+"/#queue-slow-consumer/raft/1?v=8&at=1s")
 	await(t, ctx, "true")
 	do(t, ctx, evaluate(`{
 		const {messages} = play.state.runs[0].recording.picture, longest = messages.filter(Boolean).reduce((a, b) => play.service.stepsOf(b).length > play.service.stepsOf(a).length ? b : a);
@@ -173,15 +173,15 @@ const textProblems = `(width) => {
 func TestQueueViewLabelsAreReadable(t *testing.T) {
 	address := player(t)
 	for name, link := range map[string]string{
-		"queue": "queue-playground/raft/1?v=7&faults=action,at=1s,target=C2,do=lose-ack;action,at=1.1s,target=C3,do=consume+alerts;action,at=1.2s,target=C4,do=consume+dead;" +
+		"queue": "queue-playground/raft/1?v=8&faults=action,at=1s,target=C2,do=lose-ack;action,at=1.1s,target=C3,do=consume+alerts;action,at=1.2s,target=C4,do=consume+dead;" +
 			"action,at=2s,target=C1,do=publish+topic+order.error;action,at=2.2s,target=C1,do=publish+direct+order;action,at=2.3s,target=C3,do=reject;pause,start=3.5s,end=9s,target=C2",
-		"log": "log-playground/insync/1?v=7&faults=action,at=1s,target=C4,do=join;action,at=2s,target=C2,do=publish+alice;action,at=2.1s,target=C2,do=publish+bob;" +
+		"log": "log-playground/insync/1?v=8&faults=action,at=1s,target=C4,do=join;action,at=2s,target=C2,do=publish+alice;action,at=2.1s,target=C2,do=publish+bob;" +
 			"crash,start=3s,target=S1;action,at=3.2s,target=C2,do=publish+bob",
-		"mqtt":      "mqtt-playground/mqtt/1?v=7&faults=action,at=1s,target=C2,do=lose+PUBREC;action,at=1.5s,target=C3,do=subscribe+1;action,at=2s,target=C1,do=publish+2",
-		"poison":    "queue-poison/raft/1?v=7&at=1.5s",
-		"groups":    "log-groups/raft/1?v=7&at=1.5s",
-		"in-sync":   "insync-swarm/insync/1?v=7&at=1.5s",
-		"handshake": "mqtt-swarm/mqtt/2?v=7&at=1s",
+		"mqtt":      "mqtt-playground/mqtt/1?v=8&faults=action,at=1s,target=C2,do=lose+PUBREC;action,at=1.5s,target=C3,do=subscribe+1;action,at=2s,target=C1,do=publish+2",
+		"poison":    "queue-poison/raft/1?v=8&at=1.5s",
+		"groups":    "log-groups/raft/1?v=8&at=1.5s",
+		"in-sync":   "insync-swarm/insync/1?v=8&at=1.5s",
+		"handshake": "mqtt-swarm/mqtt/2?v=8&at=1s",
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctx := visitCalmly(t, address+"/#"+link)

@@ -34,13 +34,13 @@ func publish(t testing.TB) string {
 // requests the explanation of a failing run, and opens step mode.
 func TestSiteWithoutAServer(t *testing.T) {
 	dir := publish(t)
-	for _, link := range []string{"", "#playground/raft/2?v=7&at=election", "#duels/synod/1?v=7"} {
+	for _, link := range []string{"", "#playground/raft/2?v=8&at=election", "#duels/synod/1?v=8"} {
 		ctx := visit(t, "file://"+dir+"/index.html"+link)
 		await(t, ctx, `play.state.runs[0].recording.verdict === "ok"`)
 		if link == "" {
-			do(t, ctx, evaluate(`play.call("save", {link: "steady/raft/1?v=7", as: "replay"}).then((file) => { window.saved = file.name; })`),
+			do(t, ctx, evaluate(`play.call("save", {link: "steady/raft/1?v=8", as: "replay"}).then((file) => { window.saved = file.name; })`),
 				poll(`window.saved === "steady-raft-1-replay.json"`))
-			do(t, ctx, evaluate(`play.call("run", {link: "stale-lease/raft/1?v=7"}).then((run) => { window.why = run.broken.headline; })`),
+			do(t, ctx, evaluate(`play.call("run", {link: "stale-lease/raft/1?v=8"}).then((run) => { window.why = run.broken.headline; })`),
 				poll(`window.why`))
 		}
 	}
@@ -56,7 +56,7 @@ func TestSiteWhileTheEngineLoads(t *testing.T) {
 	files := http.FileServer(http.Dir(publish(t)))
 	for name, c := range map[string]struct{ link, meanwhile string }{
 		"start": {"", `play.state.playing && play.state.time > 0 && document.querySelector(".cluster .spot")`},
-		"link":  {"#leader-crash/paxos/7?v=7&at=election", `play.state.runs.length === 0 && document.querySelector(".cluster canvas")?.width > 300`},
+		"link":  {"#leader-crash/paxos/7?v=8&at=election", `play.state.runs.length === 0 && document.querySelector(".cluster canvas")?.width > 300`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			held, release := context.WithCancel(t.Context())
@@ -95,7 +95,7 @@ func TestSiteWithoutItsEngine(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "engine-program.js")); err != nil {
 		t.Fatal(err)
 	}
-	ctx := visit(t, "file://"+dir+"/index.html#leader-crash/raft/7?v=7")
+	ctx := visit(t, "file://"+dir+"/index.html#leader-crash/raft/7?v=8")
 	await(t, ctx, `document.querySelector("#problem").textContent.includes("engine-program.js")`)
 }
 
@@ -105,9 +105,9 @@ func linkFor(seed int) string {
 	protocol := [...]string{"raft", "paxos"}[seed%2]
 	switch {
 	case seed%9 == 8:
-		return fmt.Sprintf("swarm/%s/%d?v=7", protocol, seed)
+		return fmt.Sprintf("swarm/%s/%d?v=8", protocol, seed)
 	case seed%25 == 0:
-		return fmt.Sprintf("lossy/%s/%d?v=7", protocol, seed)
+		return fmt.Sprintf("lossy/%s/%d?v=8", protocol, seed)
 	}
 	faults := [...]string{
 		"crash,start=%dms,end=2s,target=leader",
@@ -116,7 +116,7 @@ func linkFor(seed int) string {
 		"clock-drift,start=%dms,end=3s,target=leader,rate=0.05",
 		"slow-cpu,start=%dms,end=3s,target=leader,perMessage=exponential(2ms)",
 	}
-	return fmt.Sprintf("playground/%s/%d?v=7&faults="+faults[seed/2%len(faults)], protocol, seed, 500+seed)
+	return fmt.Sprintf("playground/%s/%d?v=8&faults="+faults[seed/2%len(faults)], protocol, seed, 500+seed)
 }
 
 // Each seed must produce the same run in WebAssembly as in native code.

@@ -25,7 +25,7 @@ func wantTime(t *testing.T, ctx context.Context, ms float64) {
 }
 
 func TestUndoRemovesOneChangeAndKeepsTime(t *testing.T) {
-	for _, link := range []string{"sandbox/raft/1?v=7&at=400ms", "sandbox/raft/1?v=7&at=400ms~vs~sandbox/paxos/1?v=7"} {
+	for _, link := range []string{"sandbox/raft/1?v=8&at=400ms", "sandbox/raft/1?v=8&at=400ms~vs~sandbox/paxos/1?v=8"} {
 		ctx := visit(t, player(t)+"/#"+link)
 		for i := range 3 {
 			seek(t, ctx, float64(400+100*i))
@@ -57,7 +57,7 @@ func TestUndoRemovesOneChangeAndKeepsTime(t *testing.T) {
 
 // The user acts again before the engine has responded. No change may be lost, and Undo must remove the last change.
 func TestUndoWhileChangesArePending(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms")
 	const targets = `play.state.runs[0].recording.faults.map((fault) => fault.servers).join()`
 	do(t, ctx, evaluate(`for (const server of [1, 2, 2, 3]) play.act({kind: "crash", server}); play.undo()`))
 	await(t, ctx, targets+` === "1,2"`)
@@ -69,7 +69,7 @@ func TestUndoWhileChangesArePending(t *testing.T) {
 
 // While Undo waits for the earlier run, moving the cursor must not write the later run to the address.
 func TestSlowUndoKeepsItsAddress(t *testing.T) {
-	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=7&at=400ms")
+	ctx := visit(t, player(t)+"/#sandbox/raft/1?v=8&at=400ms")
 	do(t, ctx, evaluate(`play.act({kind: "crash", server: 1})`))
 	awaitFaults(t, ctx, 1)
 	do(t, ctx, evaluate(`const {load} = play;

@@ -11,7 +11,7 @@ import (
 // Version is the value of the v parameter in a new link. A link contains no fingerprint, so only its
 // version can tell the user that its run may have changed. Raise it once in each release that changes
 // runs, together with play.linkVersion in play/page/base.js and the links in the manual.
-const Version = 7
+const Version = 8
 
 // firstVersion is the lowest version that a link can contain. Version 1 had no v parameter.
 const firstVersion = 2

@@ -23,7 +23,7 @@ This case study breaks the link between the leader and one follower in the same 
 		"quorumlab experiment partial-connectivity: chained (which stabilises), chained-idle (which does not), and five other topologies",
 	},
 	Question: `The report calls the failure Byzantine. Did any server lie?`,
-	Runs:     []string{"cloudflare-2020/raft/11?v=7&at=fault", "cloudflare-2020-fixed/raft/11?v=7&at=fault"},
+	Runs:     []string{"cloudflare-2020/raft/11?v=8&at=fault", "cloudflare-2020-fixed/raft/11?v=8&at=fault"},
 	Acts: []Act{
 		{Name: "plain Raft", Wrong: true, Promise: "the healthy leader is deposed, and clients stall until the middle server becomes leader", play: playChain(lab.Raft, plain, untilTheMiddleLeads)},
 		{Name: "Raft with PreVote and CheckQuorum", Promise: stays, play: playChain(lab.Raft, lab.Settings{}, nil)},

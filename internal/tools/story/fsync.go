@@ -11,7 +11,7 @@ var fsyncFailure = Story{
 		"sim.FailedSync: the fault; raft/journal.go and paxos/storage.go: how the servers handle it",
 	},
 	Question: `The server exits, and reads its files again when it restarts. What happens if the operating system has not crashed, so the unwritten pages are still in its page cache?`,
-	Runs:     []string{"fsync-failure-fixed/raft/1?v=7&at=fault"},
+	Runs:     []string{"fsync-failure-fixed/raft/1?v=8&at=fault"},
 	Acts: []Act{
 		{Name: "Raft: a server exits after a failed sync", Promise: "syncs fail, but no acknowledged write is lost", play: measured("storage-faults", 4, "raft/failed-sync")},
 		{Name: "Paxos: the same", Promise: "syncs fail, but no acknowledged write is lost", play: measured("storage-faults", 4, "paxos/failed-sync")},

@@ -27,7 +27,7 @@ Jepsen reported this in November 2024, after reproducing it in both Bufstream an
 		"internal/queue/topics/transaction.go: both protocols; examples/pipeline: transactions with franz-go",
 	},
 	Question: `Suppose that your client library supports only the old protocol. What could it do after a commit times out to make a delayed request harmless?`,
-	Runs:     []string{"late-commit/raft/1?v=7&at=fault", "late-commit-fixed/raft/1?v=7&at=fault"},
+	Runs:     []string{"late-commit/raft/1?v=8&at=fault", "late-commit-fixed/raft/1?v=8&at=fault"},
 	Acts: []Act{
 		{Name: "all transactions of a producer have one epoch", Wrong: true, Promise: "a consumer receives a record that the producer never committed", play: playLateCommit("late-commit", "aborted-read")},
 		{Name: "each transaction has its own epoch (KIP-890)", Promise: "the delayed commit is rejected, and consumers receive only the first record", play: playLateCommit("late-commit-fixed", "")},

@@ -23,7 +23,7 @@ var staleLease = Story{
 		"raft/reads.go and paxos/reads.go: the implementations; quorumlab experiment read-safety: how often stale reads occur",
 	},
 	Question: `A leader could give up its lease if it detected that its clock was wrong. How could it detect that?`,
-	Runs:     []string{"stale-lease/raft/1?v=7&at=violation", "stale-lease-fixed/raft/1?v=7&at=end"},
+	Runs:     []string{"stale-lease/raft/1?v=8&at=violation", "stale-lease-fixed/raft/1?v=8&at=end"},
 	Acts: []Act{
 		{Name: "Raft, lease, clock within the bound", Promise: "no stale read", play: playLease(lab.Raft, lab.ReadLease, false, false)},
 		{Name: "Raft, lease, clock beyond the bound", Wrong: true, Promise: "the checker detects a stale read", play: playLease(lab.Raft, lab.ReadLease, true, true)},

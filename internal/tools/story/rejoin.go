@@ -21,7 +21,7 @@ var rejoin = Story{
 		"quorumlab experiment partial-connectivity: the rejoin case, for each election rule",
 	},
 	Question: `With CheckQuorum, servers ignore candidates as long as they hear from a leader, even without PreVote. What happens to the rejoining server in that case?`,
-	Runs:     []string{"prevote-rejoin/raft/1?v=7&at=end", "prevote-rejoin-fixed/raft/1?v=7&at=end"},
+	Runs:     []string{"prevote-rejoin/raft/1?v=8&at=end", "prevote-rejoin-fixed/raft/1?v=8&at=end"},
 	Acts: []Act{
 		{Name: "Raft without PreVote", Wrong: true, Promise: "the healthy leader is deposed, and clients wait for an election", play: playRejoin(lab.Raft, true)},
 		{Name: "Raft with PreVote", Promise: "the term and the leader are unchanged, and clients do not stall", play: playRejoin(lab.Raft, false)},
