@@ -116,3 +116,40 @@ func TestOverlappingLeasesInRandomHistories(t *testing.T) {
 	}
 	require.Positive(t, pairs)
 }
+
+// heldByTwo skips operations by relying on their order, so we compare it with a search of all pairs.
+func TestOverlappingLeasesMatchNaiveSearch(t *testing.T) {
+	const lease = 12
+	r := rand.New(rand.NewPCG(*historySeed, 13))
+	draw := func(n int, input Input) (h History) {
+		for i := range n {
+			call := r.Int64N(40)
+			op := done(i, call, call+1+r.Int64N(6), input, true)
+			if input != (Receive{}) && r.IntN(8) == 0 {
+				op = open(i, call, input)
+			}
+			h = append(h, op)
+		}
+		h.sortByCall()
+		return h
+	}
+	pairs := 0
+	for range count() {
+		received, ended := draw(6, Receive{}), draw(r.IntN(5), Expire{"a"})
+		var want [][2]Operation
+		for i, a := range received {
+			for _, b := range received[i+1:] {
+				last := max(a.Return, b.Return)
+				mayIntervene := func(end Operation) bool {
+					return end.Call <= last && (end.Outcome == OutcomeUnknown || end.Return >= a.Call)
+				}
+				if max(b.Return-a.Call, a.Return-b.Call) < lease && !slices.ContainsFunc(ended, mayIntervene) {
+					want = append(want, [2]Operation{a, b})
+				}
+			}
+		}
+		require.Equal(t, want, heldByTwo(received, ended, lease))
+		pairs += len(want)
+	}
+	require.Positive(t, pairs)
+}
