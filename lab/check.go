@@ -22,6 +22,10 @@ type runChecker struct {
 	// found that an expected effect seems to be misspelt in a run with faults.
 	faultFreeEffects []string
 
+	// These fields link a run that ended at its time limit with its follow-up run; see simulateDrain.
+	drained   *runChecker // the follow-up run, if it had no violation
+	undrained *Result     // the original run, if this follow-up run has a violation
+
 	// slow is the latest missed liveness deadline, or nil. Only simulateStandstill may turn it into a
 	// violation.
 	slow *slowness

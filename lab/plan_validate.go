@@ -136,8 +136,12 @@ func validateLoad(l Load) error {
 // validateMessaging returns an error if a queue's clients are configured so that they can never
 // finish, even with correct servers. Without this check, the run would blame the servers.
 func (d *draft) validateMessaging() error {
-	m, ok := d.messaging()
-	if !ok || d.replayed || d.purpose == forScript || len(m.Roles) == 0 {
+	driver := d.newMessagingDriver()
+	if driver == nil || d.replayed || d.purpose == forScript {
+		return nil
+	}
+	m := driver.Configuration()
+	if len(m.Roles) == 0 {
 		return nil
 	}
 	declared := declaredNames{options: make(map[string]mq.QueueOptions)}
@@ -164,8 +168,11 @@ func (d *draft) validateMessaging() error {
 			return fmt.Errorf("client C%d: %w", i+1, err)
 		}
 	}
-	if removes || d.SafetyOnly {
+	if removes {
 		return nil
+	}
+	if err := validateDrain(driver); err != nil || d.SafetyOnly {
+		return err
 	}
 	for _, i := range clientsWith[queue.Publisher](m) {
 		if i >= len(d.Clients) || d.Clients[i].Silent() {

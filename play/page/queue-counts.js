@@ -8,6 +8,7 @@
     neverDelivered: "never delivered",
     duplicated: "delivered more than once",
     reordered: "out of order",
+    left: "still queued",
     redelivered: "redeliveries",
     workedTwice: "processed more than once",
     worksAtOnce: "concurrent processing",

@@ -74,7 +74,8 @@ var (
 	// Losses counts messages with missing effects.
 	Duplicates = study.Duplicates
 	// OutOfOrder is the number of messages that are processed after a later message from the same
-	// publisher, per 100 messages.
+	// publisher, per 100 messages. If a handler retries a message, the job that counts is the one that
+	// produced the first effect, or else the last job.
 	OutOfOrder = study.OutOfOrder
 	// Lag is the mean number of confirmed messages that have not yet been committed by a log's
 	// consumer group or acknowledged by a queue's consumers.

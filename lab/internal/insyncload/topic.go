@@ -93,7 +93,7 @@ type topicDriver struct {
 	coordinator *coordinator
 	producer    *topicProducer
 	consumers   int
-	overtime    time.Duration // see KeepPace
+	usualUntil  time.Duration // see KeepPace
 
 	records []*record
 	byValue map[string]*record
@@ -106,7 +106,7 @@ type topicDriver struct {
 
 func newTopicDriver(t Topic, ctx workload.Context) *topicDriver {
 	d := &topicDriver{
-		Topic: t, Context: ctx, times: timesFor(ctx.TryTimeout), recorder: workload.NewRecorder(ctx),
+		Topic: t, Context: ctx, usualUntil: ctx.Until, times: timesFor(ctx.TryTimeout), recorder: workload.NewRecorder(ctx),
 		servers: make(map[node.ID]*topicServer), byValue: make(map[string]*record),
 	}
 	for i := range t.Partitions {
@@ -169,12 +169,12 @@ func (d *topicDriver) committed(c commit) {
 	})
 }
 
-// KeepPace makes the consumers keep their normal processing time for the given duration after the
-// producer stops. After the returned time, they drain the log as fast as possible.
-func (d *topicDriver) KeepPace(overtime time.Duration) (until time.Duration) {
-	d.overtime = overtime
-	return d.Until + overtime
-}
+// KeepPace makes the consumers keep their processing time until the given time, after which they drain
+// the log as fast as possible. Without this call, they do so as soon as the producer stops.
+func (d *topicDriver) KeepPace(until time.Duration) { d.usualUntil = until }
+
+// AwaitedLease returns zero, because the consumers of a log hold no leases.
+func (d *topicDriver) AwaitedLease() time.Duration { return 0 }
 
 // Done implements workload.Driver. It reports whether the producer has finished and the group has
 // committed every readable record.
@@ -235,8 +235,9 @@ func (d *topicDriver) Messages() *mqjudge.Record {
 		traces[i] = r.Trace
 		traces[i].Discarded = r.Confirmed > 0 && r.Deliveries > 0 && led[r.partition] && !kept[r.Value]
 	}
-	all := mqjudge.LogRecord(traces, d.worked, d.dropped, d.Done())
-	all.UsualUntil = d.Until + d.overtime
+	wasRestored := func(w mqjudge.Work) bool { return kept[w.Value] } // by a later leader
+	all := mqjudge.LogRecord(traces, d.worked, slices.DeleteFunc(slices.Clone(d.dropped), wasRestored), d.Done())
+	all.UsualUntil = min(d.usualUntil, d.Now())
 	all.IdleMembers = max(0, d.consumers-d.Partitions)
 	for _, p := range d.tooFewInSync {
 		all.TooFewInSync = append(all.TooFewInSync, mqjudge.Period{Start: p.Start, End: cmp.Or(p.End, d.Now())})

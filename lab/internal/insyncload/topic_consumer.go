@@ -171,8 +171,10 @@ func (c *topicConsumer) proceed() {
 		c.working = true
 		c.began = c.Now()
 		length := time.Duration(c.env.Rand().ExpFloat64() * float64(c.load.Think))
-		// processing takes no time once the log is being drained
-		c.env.SetTimer(workTimer, min(length, max(0, c.Until+c.overtime+1-c.Now())))
+		if left := c.usualUntil - c.Now(); length > left { // processing takes no time once the log is being drained
+			length = max(0, left+1)
+		}
+		c.env.SetTimer(workTimer, length)
 	}
 	for _, p := range c.owned {
 		if p.attempt == 0 && !c.revoked && c.capacity(p) > 0 {
