@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 
 	"quorumlab/linearizability"
 	"quorumlab/mq"
@@ -180,11 +181,20 @@ func splitByBody(deliveries []delivery) (messages [][]delivery) {
 // the same lease twice, a client settles the delivery that it received last.
 func (l leasedListing) settlesOther(s settlement, d delivery) bool {
 	precedes := func(d delivery) bool { return d.lease == s.lease && d.machine == s.machine && d.end <= s.call }
-	_, deliveries := l.byMessage()
-	return slices.ContainsFunc(deliveries[queueMessage{d.queue, d.lease.Message}], func(other delivery) bool {
+	return slices.ContainsFunc(l.deliveriesWith(d.queue, s.lease), func(other delivery) bool {
 		isCloser := !precedes(d) || other.end > d.end
 		return precedes(other) && isCloser
 	})
+}
+
+// deliveriesWith returns the deliveries that granted the given lease. It avoids a linear search, because
+// a poison message may have thousands of deliveries.
+func (ev *Evidence) deliveriesWith(queue string, lease mq.Lease) []delivery {
+	_, all := ev.byMessage()
+	deliveries := all[queueMessage{queue, lease.Message}]
+	first := sort.Search(len(deliveries), func(i int) bool { return deliveries[i].lease.Attempt >= lease.Attempt })
+	end := sort.Search(len(deliveries), func(i int) bool { return deliveries[i].lease.Attempt > lease.Attempt })
+	return deliveries[first:end]
 }
 
 // arrival returns the enqueue operation for a delivered message, or nil if no client published the
