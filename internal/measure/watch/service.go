@@ -1,6 +1,7 @@
 package watch
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -82,6 +83,17 @@ func (s *Service) Observe(e *sim.Event) {
 			s.noteLoss(e)
 		}
 	}
+}
+
+// ClientPauses returns the value for served.Run.ClientPauses.
+func (s *Service) ClientPauses() (all []served.Pause) {
+	for _, client := range s.clients {
+		for _, pause := range s.cluster.world.Pauses(client) {
+			span := served.Span{Start: time.Duration(pause.Start), End: cmp.Or(time.Duration(pause.End), served.Forever)}
+			all = append(all, served.Pause{Machine: client, Span: span})
+		}
+	}
+	return all
 }
 
 func isClient(id node.ID) bool { return id >= workload.ClientID(1) }

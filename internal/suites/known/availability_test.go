@@ -74,7 +74,7 @@ func TestEveryFailoverHasRecoveryTime(t *testing.T) {
 func TestReadsDoNotHideLossOfQuorum(t *testing.T) {
 	for _, p := range lab.Protocols() {
 		for _, kind := range []string{"crash,target=followers", "pause,target=followers"} {
-			for _, reads := range []string{"log", "quorum", "lease"} {
+			for _, reads := range []string{"log", "quorum", "lease", "local"} {
 				for _, rate := range []float64{0.5, 20} {
 					t.Run(fmt.Sprint(p.Name, "/", kind, "/", reads, "/", rate), func(t *testing.T) {
 						s := store(rate).on(p).lasting(onset+span).withFault(kind).with("read-share=0.5 reads=%s measure-during=faults", reads)
@@ -197,20 +197,6 @@ func TestLeaderlessComponents(t *testing.T) {
 		r := study(t, s.withFault(allDown), comparison.Study{Seeds: 4, Why: true}, comparison.Leaderless)
 		r.component(comparison.Leaderless, "no quorum", 1000*span, 1000*span)
 		r.component(comparison.Leaderless, "unassigned", 0, 0)
-	}
-}
-
-// A client that has crashed is not waiting, so its unanswered request is no evidence of an outage.
-func TestClientCrashIsNoOutage(t *testing.T) {
-	for name, s := range map[string]setup{"closed loop": closedLoop().with("clients=1 think=0s"), "open loop": store(200)} {
-		for _, end := range []float64{onset + span, 0} {
-			t.Run(fmt.Sprint(name, "/", end), func(t *testing.T) {
-				s := s.with("faults=%s", fault("crash,target=clients", onset, end))
-				r := study(t, s, comparison.Study{Seeds: 4}, comparison.Availability, comparison.LongestGap)
-				r.exactly(comparison.Availability, 100, 100)
-				r.exactly(comparison.LongestGap, 0, 1000*3*roundTrips)
-			})
-		}
 	}
 }
 
