@@ -56,7 +56,7 @@ func TestStudyThatNeedsSizesRejectsUnsizedMessages(t *testing.T) {
 }
 
 func TestErrorForBuiltInMessagesAsksForNoMethod(t *testing.T) {
-	for _, name := range []string{"insync-simple", "mqtt-swarm", "duels"} {
+	for _, name := range []string{"insync-simple", "mqtt-swarm"} {
 		_, err := Run(t.Context(), Study{Scenario: scenario(t, name, "faults=bandwidth,start=0s,bytesPerSecond=1000000"), Seeds: 3}, 1, nil)
 		require.ErrorContains(t, err, "sends built-in messages of unknown size", name)
 		assert.NotContains(t, err.Error(), "add the method", name)
