@@ -159,18 +159,20 @@ func (e Evidence) describeCheckers() string {
 	return strings.Join(checkers, "; ")
 }
 
+// describeService describes the liveness check. A run that e.Resumed omits, such as one that ended too soon
+// after a fault, may have recovered too.
 func (e Evidence) describeService() string {
-	what := "service resumed"
+	result, subject := "service resumed", "recovery"
 	if len(e.Hits) == 0 {
-		what = "service available at the end"
+		result, subject = "service available at the end", "availability at the end"
 	}
 	switch {
 	case e.Runs == 1:
-		return what
+		return result
 	case e.Resumed == e.Runs:
-		return what + " each time"
+		return result + " each time"
 	}
-	return what + " in " + count(e.Resumed, "run")
+	return subject + " was checked in " + count(e.Resumed, "run")
 }
 
 // count formats n followed by the singular or plural form of noun, as in "1 seed" or "41,200
