@@ -31,7 +31,7 @@ func TestOutageFailsEveryMessageWithinItsOwnLimits(t *testing.T) {
 		s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", By: sim.ByOutage, Length: sim.Duration(length)}}
 		return Run(s, Raft, 1)
 	}
-	for limit, want := range map[uint32]int{4: 4, mq.NoDeliveryLimit: 26} {
+	for limit, want := range map[uint32]int{4: 4, 30: 30, 101: 26, mq.NoDeliveryLimit: 26} {
 		counts := deliveriesIn(t, run(limit, 0, chargeOnce))
 		require.Greater(t, len(counts), 5)
 		for _, n := range counts {
@@ -51,6 +51,17 @@ func TestOutageFailsEveryMessageWithinItsOwnLimits(t *testing.T) {
 	require.Len(t, deliveriesIn(t, r), len(r.Messages.Database))
 	for order, alerts := range r.Messages.Effects("alert") {
 		assert.Equal(t, []int{1, 0}, []int{alerts, r.Messages.Effects("charge")[order]}, order)
+	}
+}
+
+func TestOutageFailsLastDeliveryOnlyIfLimitIsExplicit(t *testing.T) {
+	for limit, wantsCharge := range map[uint32]bool{0: true, mq.DefaultDeliveryLimit: false} {
+		s := withParking(inOrder(getConfig, chargeOnce), mq.QueueOptions{DeliveryLimit: limit}, 0)
+		s.AllowNoEvidence = true
+		s.Schedule = sim.Schedule{sim.CrashPoint{Span: sim.Between(0, time.Second), Target: "C2", By: sim.ByOutage}}
+		r := Run(s, Raft, 1)
+		assert.EqualValues(t, mq.DefaultDeliveryLimit, deliveriesIn(t, r)[0])
+		assert.Equal(t, wantsCharge, r.Messages.Effects("charge")["C1-1"] == 1, "limit %d", limit)
 	}
 }
 

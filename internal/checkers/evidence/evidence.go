@@ -63,6 +63,8 @@ type Evidence struct {
 	IdleHandlers map[string]int `json:"idleHandlers,omitempty"`
 	// GiveUp is one example of a failing message that the consumer handlers gave up on.
 	GiveUp GiveUp `json:"giveUp,omitzero"`
+	// Discard is one example of a failing message that a queue dropped at its explicit delivery limit.
+	Discard GiveUp `json:"discard,omitzero"`
 }
 
 // Operations counts client operations. A rejected operation does not count as answered.
@@ -162,6 +164,7 @@ func (e *Evidence) Add(other Evidence) {
 	e.Searches.Add(other.Searches)
 	e.IdleHandlers = addCounts(e.IdleHandlers, other.IdleHandlers)
 	e.GiveUp.Add(other.GiveUp)
+	e.Discard.Add(other.Discard)
 }
 
 // Add adds the counts in other to o.

@@ -78,5 +78,5 @@ func (g *GiveUp) Add(other GiveUp) {
 
 // notesOnHandlers returns the notes that concern the consumer handlers, which all protocols of a test share.
 func (e Evidence) notesOnHandlers() []string {
-	return slices.DeleteFunc([]string{e.Searches.note(), e.GiveUp.Note}, func(note string) bool { return note == "" })
+	return slices.DeleteFunc([]string{e.Searches.note(), e.GiveUp.Note, e.Discard.Note}, func(note string) bool { return note == "" })
 }

@@ -114,14 +114,17 @@ func serviceColumn(all []Evidence) column {
 	if slices.ContainsFunc(all, func(e Evidence) bool { return len(e.Hits) > 0 }) {
 		c.heading[1] = "resumed"
 	}
+	isChecked := slices.ContainsFunc(all, func(e Evidence) bool { return e.Resumed > 0 })
 	c.cell = func(e Evidence) string {
-		switch e.Resumed {
-		case 0:
-			return "0"
-		case e.Runs:
+		switch {
+		case !isChecked:
+			return "0" // omits the column
+		case e.Resumed == 0:
+			return "not checked"
+		case e.Resumed == e.Runs:
 			return "yes"
 		}
-		return count(e.Resumed, "run")
+		return "checked in " + grouped(e.Resumed)
 	}
 	return c
 }
@@ -217,6 +220,7 @@ func Report(passed []Passed, unit string) string {
 	for _, p := range passed {
 		shared.Searches.Add(p.Searches)
 		shared.GiveUp.Add(p.GiveUp)
+		shared.Discard.Add(p.Discard)
 		for _, note := range p.Judgement.Notes {
 			switch {
 			case slices.Contains(p.notesOnHandlers(), note):

@@ -47,7 +47,7 @@ func TestTableAlignsColumns(t *testing.T) {
 		"                    leaders  others   operations     invariants  service",
 		"             seeds  crashed  crashed  linearizable   held        resumed",
 		"raft         3      6        2        1,234,567,890  2           yes",
-		"multi-päxos  3      12       0        98             1           2 runs",
+		"multi-päxos  3      12       0        98             1           checked in 2",
 		"Only faults that took effect are counted. Checkers: Porcupine.",
 	}, report("seed", raft, paxos))
 }
@@ -60,7 +60,7 @@ func TestTableOmitsZeroColumnsExceptCompletedOperations(t *testing.T) {
 		"       reads and  invariants  service",
 		"       writes     held        available",
 		"raft   0          1           yes",
-		"paxos  0          1           0",
+		"paxos  0          1           not checked",
 	}, report("", raft, paxos))
 }
 
@@ -261,4 +261,13 @@ func TestOnlyOneAbandonedMessageIsReported(t *testing.T) {
 			assert.Equal(t, c.better.Note, notes)
 		}
 	}
+}
+
+func TestDiscardIsReportedOnceInAdditionToAbandonedMessage(t *testing.T) {
+	var seeds Evidence
+	seeds.Add(Evidence{Runs: 1, Invariants: []string{"any"}, GiveUp: GiveUp{"parked"}})
+	seeds.Add(Evidence{Runs: 1, Invariants: []string{"any"}, Discard: GiveUp{"discarded"}})
+	passed := Passed{seeds, Judge(seeds, Options{})}
+	_, notes, _ := strings.Cut(Report([]Passed{passed, passed}, "seed"), "note: ")
+	assert.Equal(t, "parked\nnote: discarded", notes)
 }
