@@ -65,6 +65,22 @@ func TestSlowNetworkIsNoOutage(t *testing.T) {
 	}
 }
 
+func TestAdviceOnSlowResponsesCanBeFollowed(t *testing.T) {
+	testflags.OnlySlow(t)
+	slow := builtIn("steady").withConstantDelays().withFault("slow-network,target=all,latency=40ms")
+	advice := func(s setup, vary comparison.Variable) string {
+		return unwrapped(study(t, s, comparison.Study{Seeds: 5, Vary: vary}, comparison.Availability))
+	}
+	const replace = `rate=100.*, instead of the clients and think settings`
+	assert.Regexp(t, replace, advice(slow, comparison.Vary("clients", 1, 2)))
+	assert.Regexp(t, replace, advice(slow.with("clients=2"), comparison.Variable{}))
+	studyAvailability(t, slow.with("rate=100")).isAvailableOrWithheld(100, 100, true)
+
+	fewWrites := slow.with("reads=local read-share=0.8")
+	assert.Contains(t, advice(fewWrites.with("rate=100"), comparison.Variable{}), "rate=300")
+	studyAvailability(t, fewWrites.with("rate=300")).isAvailableOrWithheld(100, 100, true)
+}
+
 func TestSlowNetworkIsNoOutageOfQueue(t *testing.T) {
 	testflags.OnlySlow(t)
 	for _, rate := range []float64{2, 10, 30, 100} {
