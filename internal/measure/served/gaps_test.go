@@ -57,6 +57,10 @@ func TestGapsExcludeTimeInWhichClientsAreDown(t *testing.T) {
 			[]workload.Operation{unanswered(1, 2000, 3000), unanswered(1, 5000, 6000), succeeded(1, 6000, 6008)},
 			[]Gap{gap(2000, 3000), gap(5000, 6008)},
 		},
+		"another client gives up later": {
+			[]workload.Operation{unanswered(2, 1000, 2500), unanswered(1, 1005, 2000), succeeded(1, 2000, 2600)},
+			[]Gap{gap(1000, 2600)},
+		},
 		"another client waits": {
 			[]workload.Operation{unanswered(1, 1000, 2000), succeeded(2, 1005, 2008), succeeded(1, 2000, 2008)},
 			[]Gap{gap(1000, 2008)},

@@ -16,7 +16,7 @@ func TestPauseIsGapButNoOutage(t *testing.T) {
 	longest, _ := r.LongestGap()
 	assert.Equal(t, Span{1000 * ms, 5300 * ms}, longest)
 
-	r.ClientPauses = []Pause{{workload.ClientID(2), Span{1200 * ms, 3000 * ms}}}
+	r.ClientPauses = []Pause{{workload.ClientID(2), Span{1200 * ms, 5250 * ms}}}
 	assert.Equal(t, []Span{longest}, r.Outages(DefaultOutage), "another client is paused")
 }
 
@@ -31,7 +31,7 @@ func TestGapIsDoubtfulOnlyIfRequestsAreSlowAndSparse(t *testing.T) {
 	doubtful := func(operations ...workload.Operation) time.Duration {
 		return runOf(nil, operations...).dueToSlowResponses(gap, 30*ms)
 	}
-	assert.Equal(t, gap.Length(), doubtful(succeeded(1, 1000, 1300), succeeded(1, 1300, 1600)), "the earlier request is slow")
+	assert.Equal(t, gap.Length(), doubtful(succeeded(1, 1000, 1300), succeeded(1, 1300, 1600), succeeded(1, 1600, 1608)), "the earlier request is slow")
 	assert.Equal(t, gap.Length(), doubtful(succeeded(1, 1300, 1600), succeeded(1, 1600, 1900)), "the later request is slow")
 	assert.Zero(t, doubtful(succeeded(1, 1300, 1600), succeeded(1, 1600, 1608)), "an outage between prompt responses")
 
