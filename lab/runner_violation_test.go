@@ -497,8 +497,9 @@ func TestScenarioMistakesDoNotSatisfyWantViolation(t *testing.T) {
 		mistake(name+" type", entry, wanting(tooFast, filter("AppendEntrys")), "AppendEntrys")
 		mistake(name+" second type", entry, wanting(tooFast, filter("replicate+Acept")), `Unknown message type "Acept"`)
 		cases.fail(name+" type, not found", entry, wanting(LeaderStays(span), filter("AppendEntrys")), "no verdict", "AppendEntrys")
+		cases.pass(name+" type of each protocol", entry, wanting(tooFast, filter("Accept"), filter("AppendEntries")))
 		s := wanting(tooFast, filter("Accept"))
-		cases.pass(name+" type of one protocol", entry, s)
+		mistake(name+" type of one protocol", entry, s, "add one corresponding fault")
 		s.Protocols = []Protocol{Raft}
 		mistake(name+" type of an untested protocol", entry, s, "Accept")
 

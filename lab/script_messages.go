@@ -157,15 +157,6 @@ func (s *Script) describeArrivals(wanted []string, to sim.Target, start time.Dur
 	return facts
 }
 
-func purposeNamed(name string) (node.Purpose, bool) {
-	for purpose := range node.Purposes {
-		if purpose.String() == name {
-			return purpose, true
-		}
-	}
-	return 0, false
-}
-
 // arrivals classifies messages for WaitForMessage. It observes the whole run, because the response
 // to a heartbeat may already be in flight when a wait begins.
 type arrivals struct {

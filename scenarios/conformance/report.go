@@ -198,7 +198,8 @@ func (part Part) run(s lab.Scenario, p lab.Protocol, seed uint64) error {
 // missingEvidence returns an error if too few operations completed for the run to be meaningful.
 func missingEvidence(r *lab.Result) error {
 	e := r.Evidence()
-	e.Faults = nil // do not require every fault to take effect, because some do not affect every protocol
+	// The user did not write the scenarios, and some of their faults and fields do not affect every protocol.
+	e.Faults, e.Ignored = nil, nil
 	if j := evidence.Judge(e, evidence.Options{MayMiss: true}); !j.Passes() {
 		return errors.New(j.Missing[0])
 	}

@@ -72,6 +72,34 @@ func (f Filter) Mentions(parent, subtest string) bool {
 	})
 }
 
+// NamedSeeds returns the seeds whose subtests -run spells out, as when an editor reruns a failure. The
+// name of such a subtest consists of the test's name, any protocol, the group unless it is empty, and the
+// seed. A pattern that leaves a level empty, such as Test///8, names no seed, because it only narrows down
+// the seeds of many tests.
+func (f Filter) NamedSeeds(test, group string) (seeds []uint64) {
+	above := strings.Split(test, "/")
+	var below []string
+	if group != "" {
+		below = strings.Split(asTestName(group), "/")
+	}
+	depth := len(above) + 1 + len(below)
+	for _, a := range f.run {
+		hasEmptyLevel := slices.ContainsFunc(a, func(level *regexp.Regexp) bool { return level.String() == "" })
+		if len(a) <= depth || hasEmptyLevel || !a.matches(above) || !a[len(above)+1:].matches(below) {
+			continue
+		}
+		for name := range strings.SplitSeq(quoting.Replace(a.source(depth)), "|") {
+			if seed, err := strconv.ParseUint(name, 10, 64); err == nil {
+				seeds = append(seeds, seed)
+			}
+		}
+	}
+	return seeds
+}
+
+// quoting removes the anchors and quotes that editors put around a name.
+var quoting = strings.NewReplacer("^", "", "$", "", `\Q`, "", `\E`, "", "(", "", ")", "")
+
 // An alternative is one of the "|"-separated branches of a -run or -skip pattern. It contains one
 // regular expression for each slash-separated level of a test name.
 type alternative []*regexp.Regexp

@@ -86,3 +86,23 @@ func TestFilterDetectsExplicitlyNamedSubtest(t *testing.T) {
 		assert.Equal(t, want, newFilter(run, "").Mentions("TestA/raft", "steps"), run)
 	}
 }
+
+func TestNamedSeeds(t *testing.T) {
+	for pattern, want := range map[string][]uint64{
+		"TestA/raft/my_swarm/495":                         {495},
+		"^TestA/raft/my swarm/495$":                       {495},
+		"^TestA$/^raft#01$/^my_swarm$/^495$":              {495},
+		`^\QTestA\E$/^\Qraft\E$/^\Qmy_swarm\E$/^\Q495\E$`: {495},
+		"A/raft/swarm/(7|495)|TestA/paxos/swarm/9":        {7, 495, 9},
+		"TestA/raft/my_swarm/495/inner":                   {495},
+		"TestB/raft/my_swarm/495":                         nil,
+		"TestA/raft/more/495":                             nil,
+		"TestA/raft/my_swarm/[89]":                        nil,
+		"TestA///495":                                     nil,
+		"TestA/raft/495":                                  nil,
+		"":                                                nil,
+	} {
+		assert.Equal(t, want, newFilter(pattern, "").NamedSeeds("TestA", "my swarm"), pattern)
+	}
+	assert.Equal(t, []uint64{7}, newFilter("TestA/sub/raft/7", "").NamedSeeds("TestA/sub", ""))
+}
