@@ -25,6 +25,9 @@ type runChecker struct {
 	// These fields link a run that ended at its time limit with its follow-up run; see simulateDrain.
 	drained   *runChecker // the follow-up run, if it had no violation
 	undrained *Result     // the original run, if this follow-up run has a violation
+	// hasEffectsAtRisk reports whether the follow-up run may have acknowledged a message that would otherwise
+	// have reached a handler, so that the handlers' effects in that run prove nothing.
+	hasEffectsAtRisk bool
 
 	// slow is the latest missed liveness deadline, or nil. Only simulateStandstill may turn it into a
 	// violation.

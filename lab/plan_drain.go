@@ -44,7 +44,7 @@ type pacedDriver interface {
 // get the long limit, because a follow-up run cannot hurry them.
 func (p *plan) timeLimit(driver pacedDriver) time.Duration {
 	overtime := p.length()
-	_, isBlocked := blockedQueue(driver)
+	_, isBlocked := blockedQueue(driver, overtime)
 	isShort := p.hasShortLimit || isBlocked
 	if isShort && handlersOf(driver) == nil {
 		overtime = p.Duration
@@ -59,34 +59,74 @@ func (p plan) withDrain() *plan {
 	return &p
 }
 
-// keepsForever reports whether a queue keeps a message that its consumers always return, for at least as
-// long as any run would wait.
-func keepsForever(o mq.QueueOptions) bool {
-	return o.Contract != mq.AtMostOnce && o.DeliveryLimit == mq.NoDeliveryLimit && outlastsRun(o.TTL)
+// keepsFor reports whether a queue keeps a message that its consumers always return for more than the given time.
+func keepsFor(o mq.QueueOptions, d time.Duration) bool {
+	return o.Contract != mq.AtMostOnce && o.DeliveryLimit == mq.NoDeliveryLimit && outlasts(o.TTL, d)
 }
 
-func outlastsRun(ttl time.Duration) bool { return ttl == 0 || ttl > overloadedDrain }
+func outlasts(ttl, d time.Duration) bool { return ttl == 0 || ttl > d }
 
-// blockedQueue returns a queue that can receive a message which none of its consumers ever settles, and
-// which it never drops. It ignores the messages that handlers publish, because they cannot be predicted.
-func blockedQueue(driver workload.Driver) (name string, found bool) {
-	configured, isQueue := driver.(messagingDriver)
-	if !isQueue {
-		return "", false
+// queueClients describes the clients of a queue workload. It is empty for any other workload.
+type queueClients struct {
+	queue.Messaging
+	topology mqjudge.Topology
+	handlers []int // the numbers of the clients that have a handler
+}
+
+func queueClientsOf(driver workload.Driver) (c queueClients) {
+	if configured, isQueue := driver.(messagingDriver); isQueue {
+		c.Messaging = configured.Configuration()
+		c.topology = mqjudge.NewTopology(c.Declarations)
 	}
-	m := configured.Configuration()
-	var handlerClients []int
 	if h := handlersOf(driver); h != nil {
-		handlerClients = h.HandlerClients()
+		c.handlers = h.HandlerClients()
 	}
-	topology := mqjudge.NewTopology(m.Declarations)
-	for _, i := range clientsWith[queue.Publisher](m) {
-		publisher := m.Roles[i].(queue.Publisher)
-		if publisher.Log != "" || !outlastsRun(publisher.TTL) {
+	return c
+}
+
+// consumersOf returns the named queue's consumers without a handler, and reports whether it has others.
+func (c queueClients) consumersOf(name string) (plain []queue.Receiver, hasHandler bool) {
+	for _, i := range clientsWith[queue.Receiver](c.Messaging) {
+		switch r := c.Roles[i].(queue.Receiver); {
+		case r.Queue != name:
+		case slices.Contains(c.handlers, i+1):
+			hasHandler = true
+		default:
+			plain = append(plain, r)
+		}
+	}
+	return plain, hasHandler
+}
+
+// divertsFromHandlers reports whether a hurrying consumer could acknowledge a message that a handler would
+// otherwise have received, either from the same queue or as a dead letter.
+func (c queueClients) divertsFromHandlers() (fromSameQueue, fromAnyQueue bool) {
+	for name := range c.topology.Queues {
+		plain, isShared := c.consumersOf(name)
+		if len(plain) == 0 {
 			continue
 		}
-		for _, name := range topology.Destinations(publisher.Exchange, publisher.Key) {
-			if keepsForever(topology.Queues[name]) && allConsumersRefuse(m, handlerClients, name, publisher.Poison > 0) {
+		fromSameQueue = fromSameQueue || isShared
+		for _, destination := range c.topology.Destinations("", name) {
+			_, hasHandler := c.consumersOf(destination)
+			fromAnyQueue = fromAnyQueue || hasHandler
+		}
+	}
+	return fromSameQueue, fromAnyQueue
+}
+
+// blockedQueue returns a queue that can receive a message which none of its consumers ever settles, and
+// which it keeps for more than the given time. It ignores the messages that handlers publish, because they
+// cannot be predicted.
+func blockedQueue(driver workload.Driver, d time.Duration) (name string, found bool) {
+	c := queueClientsOf(driver)
+	for _, i := range clientsWith[queue.Publisher](c.Messaging) {
+		publisher := c.Roles[i].(queue.Publisher)
+		if publisher.Log != "" || !outlasts(publisher.TTL, d) {
+			continue
+		}
+		for _, name := range c.topology.Destinations(publisher.Exchange, publisher.Key) {
+			if keepsFor(c.topology.Queues[name], d) && c.allRefuse(name, publisher.Poison > 0) {
 				return name, true
 			}
 		}
@@ -94,32 +134,27 @@ func blockedQueue(driver workload.Driver) (name string, found bool) {
 	return "", false
 }
 
-// allConsumersRefuse reports whether the named queue has consumers, and none of them can acknowledge or
-// reject a message that is, or is not, a poison message.
-func allConsumersRefuse(m queue.Messaging, handlerClients []int, name string, isPoison bool) (refuse bool) {
-	for _, i := range clientsWith[queue.Receiver](m) {
-		r := m.Roles[i].(queue.Receiver)
-		if r.Queue != name {
-			continue
-		}
+// allRefuse reports whether the named queue has consumers, and none of them ever acknowledges or rejects
+// a message that is, or is not, a poison message.
+func (c queueClients) allRefuse(name string, isPoison bool) bool {
+	maySettle := func(r queue.Receiver) bool {
 		returnsPoison := isPoison && !r.AcceptPoison
 		returnsAll := r.Reject == 0 && r.Return+r.Forget+r.Postpone >= 1
-		refuse = returnsPoison || returnsAll
-		if !refuse || slices.Contains(handlerClients, i+1) {
-			return false
-		}
+		return !returnsPoison && !returnsAll
 	}
-	return refuse
+	plain, hasHandler := c.consumersOf(name)
+	return len(plain) > 0 && !hasHandler && !slices.ContainsFunc(plain, maySettle)
 }
 
 // validateDrain returns an error if handlers run beside a queue that can never be empty. Every run would
 // then last until its time limit, and each automatic fault needs a run.
-func validateDrain(driver workload.Driver) error {
+func (p *plan) validateDrain(driver workload.Driver) error {
 	if handlersOf(driver) == nil {
 		return nil
 	}
-	if name, found := blockedQueue(driver); found {
-		return fmt.Errorf("DeliveryLimit of queue %q: its consumers can return a message forever, so a test of the handlers would never finish; "+
+	if name, found := blockedQueue(driver, p.length()); found {
+		return fmt.Errorf("DeliveryLimit of queue %q: its consumers can keep returning a message until the run's time limit, "+
+			"so the handlers could not be checked; "+
 			"set a limit such as 5, or test that queue in a scenario without handlers", name)
 	}
 	return nil

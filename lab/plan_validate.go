@@ -171,7 +171,7 @@ func (d *draft) validateMessaging() error {
 	if removes {
 		return nil
 	}
-	if err := validateDrain(driver); err != nil || d.SafetyOnly {
+	if err := d.validateDrain(driver); err != nil || d.SafetyOnly {
 		return err
 	}
 	for _, i := range clientsWith[queue.Publisher](m) {

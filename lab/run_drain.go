@@ -23,7 +23,11 @@ func (s *simulation) needsDrain() bool {
 		return false
 	}
 	h := handlersOf(s.pluggedIn())
-	return h == nil || !h.HandlersAreBusy()
+	if h == nil || !h.HandlersAreBusy() {
+		return true
+	}
+	canTakeOver, _ := queueClientsOf(s.pluggedIn()).divertsFromHandlers()
+	return canTakeOver
 }
 
 // simulateDrain completes the checks of a run that ended at its time limit. It returns the checker of the
@@ -39,6 +43,8 @@ func (s *simulation) simulateDrain(r *runChecker) *runChecker {
 		return drained
 	}
 	r.drained, r.isCutShort = drained, true
+	_, diverts := queueClientsOf(s.pluggedIn()).divertsFromHandlers()
+	r.hasEffectsAtRisk = diverts && r.Messages.AtRisk > 0
 	r.Verdict, r.Err = drained.Verdict, drained.Err
 	r.TooSlow, r.slow = drained.TooSlow, drained.slow
 	r.extent, r.historyCheck = drained.extent, drained.historyCheck

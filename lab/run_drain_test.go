@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -135,7 +136,7 @@ func TestCheckCannotPassWhileMessagesAreAtRisk(t *testing.T) {
 			s.purpose = forTest // in which other seeds can make up for an untested expectation
 			assert.Equal(t, linearizability.VerdictUnknown, Run(s, Raft, 1).Verdict)
 			s.AllowNoEvidence = true
-			assert.Equal(t, linearizability.VerdictOK, Run(s, Raft, 1).Verdict)
+			assert.Equal(t, 1, passingRun(t, s, Raft, 1).Evidence().Expectations[0].Met)
 		})
 	}
 }
@@ -220,6 +221,7 @@ func TestHandlerBesideBlockedQueueIsRejected(t *testing.T) {
 	assert.Zero(t, r.Length)
 
 	passingRun(t, scenario(mq.QueueOptions{DeliveryLimit: 5}), Raft, 1)
+	passingRun(t, scenario(mq.QueueOptions{DeliveryLimit: mq.NoDeliveryLimit, TTL: 5 * time.Second}), Raft, 1)
 	passingRun(t, scenario(endless, Consumer{Queue: "audit"}.Handle(func(job *Job) { job.Reject() })), Raft, 1)
 }
 
@@ -241,6 +243,68 @@ func TestEffectsAreCheckedBesideBacklog(t *testing.T) {
 	}), Raft, 1)
 	assert.Contains(t, r.Violation, `"C1-2" never produced it`)
 	assert.Positive(t, r.Messages.Left)
+}
+
+// The drain acknowledges the messages that would have become dead letters, so it must not decide their effects.
+func TestDrainDoesNotDecideEffectsOfDeadLetters(t *testing.T) {
+	alert := func(job *Job) {
+		job.EffectOnce("alert", job.Text)
+		job.Acknowledge()
+	}
+	s := cutShort(Queues{"jobs": {Lease: 200 * time.Millisecond, DeliveryLimit: 1, DeadLetters: "dead"}, "dead": {Lease: 200 * time.Millisecond}}.Scenario(
+		Producer{Queue: "jobs", Rate: 5}, slowly("jobs", 8*time.Second), Consumer{Queue: "dead"}.Handle(alert)))
+	for _, x := range []Expectation{ExactlyOnce("jobs", "alert"), AtMostOnce("jobs", "alert")} {
+		s.Expect, s.purpose = []Expectation{x}, forTest
+		r := Run(s, Raft, 1)
+		assert.Equal(t, linearizability.VerdictUnknown, r.Verdict, r.Violation)
+		assert.ErrorContains(t, r.Err, "could still drop")
+	}
+}
+
+func TestConsumerDrainsQueueOfBusyHandler(t *testing.T) {
+	consumer := slowly("jobs", 2*time.Second)
+	s := cutShort(Queues{"jobs": {Lease: 3 * time.Second}}.Scenario(Producer{Queue: "jobs", Rate: 20}, consumer, consumer.Handle(chargeOnce)))
+	assert.Positive(t, passingRun(t, s, Raft, 1).Messages.Left)
+}
+
+func TestPoisonThatAwaitsSpaceIsARisk(t *testing.T) {
+	s := cutShort(Queues{"jobs": {Lease: 6 * time.Second, MaxLength: 2, Overflow: mq.RejectPublish}}.Scenario(
+		Producer{Queue: "jobs", Rate: 20}, Producer{Queue: "jobs", Rate: 1, Poison: 1}, slowly("jobs", 5*time.Second)))
+	s.Clients[1] = Load{Calls: []Call{{At: 1900 * time.Millisecond, Number: 1}}}
+	m := passingRun(t, s, Raft, 1).Messages
+	require.False(t, slices.ContainsFunc(m.Messages, func(m mqjudge.Trace) bool { return m.Poison && m.Confirmed > 0 }))
+	assert.Positive(t, m.AtRisk)
+}
+
+func TestDeliveryInFlightIsNotLost(t *testing.T) {
+	consumer := slowly("jobs", 300*time.Millisecond)
+	s := cutShort(Queues{"jobs": {Contract: mq.AtMostOnce}}.Scenario(Producer{Queue: "jobs", Rate: 40}, consumer, consumer))
+	s.Schedule = sim.Schedule{sim.Pause{Span: sim.Between(100*time.Millisecond, 0), Target: "C2"}}
+	s.Clients[0].Rate = 100
+	m := Run(s, Raft, 1).Messages
+	require.Positive(t, m.Left)
+	assert.Zero(t, m.Lost)
+}
+
+// The follow-up run can vouch for the user's run only if the consumers did the same in both.
+func TestDrainRepeatsTheRunWhateverTheClockDoes(t *testing.T) {
+	queue := cutShort(Queues{"jobs": {Contract: mq.AtMostOnce}}.Scenario(
+		Producer{Queue: "jobs", Rate: 20}, Consumer{Queue: "jobs", Prefetch: 100, Work: time.Second}))
+	log := cutShort(drawnLog(rand.New(rand.NewPCG(1, 0))))
+	log.Clients[1].Think = 3 * time.Second
+	for _, s := range []Scenario{queue, log} {
+		for _, rate := range []float64{-0.3, 0.3} {
+			s.Schedule = sim.Schedule{sim.ClockDrift{Span: sim.Between(time.Second, 0), Target: "C2", Rate: rate}}
+			p, err := resolve(s, Raft, 1)
+			require.NoError(t, err)
+			own := p.setUp()
+			r := own.judge(own.run())
+			require.NotNil(t, r.drained, r.Violation, r.Length)
+			isLater := func(w mqjudge.Work) bool { return w.Ended > r.Length }
+			assert.True(t, slices.Equal(r.Messages.Worked, slices.DeleteFunc(r.drained.Messages.Worked, isLater)))
+			assert.True(t, r.drained.Messages.Drained)
+		}
+	}
 }
 
 func TestSkippedRecordsAreLostBeforeTheLogHasDrained(t *testing.T) {

@@ -103,6 +103,11 @@ func (t *tracer) riskyOptions() map[string]string {
 			risky[name.queue] = cmp.Or(risky[name.queue], option)
 		}
 	}
+	for _, queue := range t.awaitingPoison() {
+		if o, isQueue := t.Topology.Queues[queue]; isQueue && o.Contract != mq.AtMostOnce && limitOf(o) > 0 {
+			risky[queue] = "DeliveryLimit"
+		}
+	}
 	for queue := range t.Topology.Queues {
 		if t.expires(queue) {
 			risky[queue] = "TTL"
@@ -114,6 +119,23 @@ func (t *tracer) riskyOptions() map[string]string {
 		}
 	}
 	return risky
+}
+
+// awaitingPoison returns the queues, in any order, for which a producer still holds a poison message because
+// they are full.
+func (t *tracer) awaitingPoison() (queues []string) {
+	for value, making := range t.Transcript.Made {
+		publish, isPublisher := t.Plans[making.Machine].(mq.Publish)
+		if !making.Poison || !isPublisher || t.Transcript.abandoned[value] > 0 {
+			continue
+		}
+		for _, queue := range t.Topology.targets(publish.Exchange, publish.Key) {
+			if trace := t.traces[traceName{queue: queue, value: value}]; trace == nil || trace.Confirmed == 0 {
+				queues = append(queues, queue)
+			}
+		}
+	}
+	return queues
 }
 
 // lateFailure returns the option that could drop more messages, if this message shows that its consumers
