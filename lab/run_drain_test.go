@@ -299,7 +299,7 @@ func TestDrainRepeatsTheRunWhateverTheClockDoes(t *testing.T) {
 			require.NoError(t, err)
 			own := p.setUp()
 			r := own.judge(own.run())
-			require.NotNil(t, r.drained, r.Violation, r.Length)
+			require.NotNil(t, r.drained)
 			isLater := func(w mqjudge.Work) bool { return w.Ended > r.Length }
 			assert.True(t, slices.Equal(r.Messages.Worked, slices.DeleteFunc(r.drained.Messages.Worked, isLater)))
 			assert.True(t, r.drained.Messages.Drained)
