@@ -3,12 +3,9 @@ package main
 import (
 	"encoding/json"
 	"fmt"
-	"log/slog"
-	"maps"
 	"net/http"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,16 +14,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"quorumlab/internal/server"
-	"quorumlab/internal/server/vhost"
 	"quorumlab/internal/testing/testflags"
-	"quorumlab/mq"
-	"quorumlab/mq/front"
 )
 
 // This file writes and checks data directories with virtual hosts. Since release 0.17, the commands that
 // change a host are stored together with conditions, so the log must contain those commands too.
-// Since release 0.18, each new host also has an ID.
+// Release 0.18 also stored an ID for each new host, which later releases ignore.
 
 // The names of the saved virtual hosts.
 const (
@@ -55,9 +48,6 @@ func TestWriteDataFoldersWithHosts(t *testing.T) {
 		writeHosts(t, p)
 		_, definitions := p.request("GET", "/api/definitions", "")
 		p.stop()
-		ids, err := json.Marshal(hostIDs(t, dir, protocol))
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(dir, "host-ids.json"), ids, 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "definitions.json"), []byte(definitions), 0o600))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "stopped"), fmt.Appendln(nil, time.Now().UnixNano()), 0o600))
 		pack(t, dir, filepath.Join(files, protocol+"-data.tar.gz"))
@@ -122,12 +112,7 @@ func TestReleasedVirtualHosts(t *testing.T) {
 		})
 		t.Run("0.18/"+protocol, func(t *testing.T) {
 			t.Parallel()
-			dir := unpackDataDir(t, release018+"/hosts", protocol, 0)
-			var ids map[string]string
-			readJSON(t, filepath.Join(dir, "host-ids.json"), &ids)
-			require.ElementsMatch(t, []string{hostInSnapshot, hostInLog, recreatedHost}, slices.Collect(maps.Keys(ids)))
-			assert.Equal(t, ids, hostIDs(t, dir, protocol))
-			checkHosts(t, dir, protocol)
+			checkHosts(t, unpackDataDir(t, release018+"/hosts", protocol, 0), protocol)
 		})
 	}
 }
@@ -143,30 +128,8 @@ func checkHosts(t *testing.T, dir, protocol string) {
 		checkFilledHost(t, p.dialHost(host), host)
 	}
 	checkDeletedHosts(t, p)
+	checkReplacedHost(t, p, hostInSnapshot)
 	p.stop()
-}
-
-// hostIDs returns the stored ID of each virtual host that has an ID. No client protocol reveals the IDs,
-// so hostIDs starts the servers in this process, on a copy of their directory.
-func hostIDs(t *testing.T, dir, protocol string) map[string]string {
-	copied := t.TempDir()
-	require.NoError(t, os.CopyFS(copied, os.DirFS(filepath.Join(dir, protocol))))
-	s, err := server.Start(t.Context(), server.Config{
-		Dir: copied, Protocol: protocol, Log: slog.New(slog.DiscardHandler),
-		Simulation: new(server.Simulation), // preserves this process's garbage collector settings
-	})
-	require.NoError(t, err)
-	defer func() { require.NoError(t, s.Stop()) }()
-
-	found, err := front.Ask(s.Queue(), mq.FindValues{Filter: "#"})
-	require.NoError(t, err)
-	ids := make(map[string]string)
-	for _, v := range found.Values {
-		if host, _ := vhost.Split(v.Name); v.Name == host.Marker() {
-			ids[string(host)] = string(v.Value)
-		}
-	}
-	return ids
 }
 
 // requireHostsInSnapshotAndLog checks that each server must both load its snapshot and replay its
@@ -201,6 +164,23 @@ func checkFilledHost(t *testing.T, c amqpClient, host string) {
 	assert.Equal(t, []string{"through two exchanges"}, c.bodies("orders"), host)
 	assert.Equal(t, []string{"through the default exchange"}, c.bodies("dead-letters"), host)
 	c.declare("orders", hostOrdersArguments) // fails if the stored arguments differ
+}
+
+// checkReplacedHost replaces a stored host while it has a connection.
+func checkReplacedHost(t *testing.T, p *serveProcess, host string) {
+	old := p.dialHost(host)
+	old.publish("", "orders", "in the old host", nil)
+	closed := old.NotifyClose(make(chan *amqp091.Error, 1))
+	status, response := p.request("DELETE", "/api/vhosts/"+host, "")
+	require.Equal(t, http.StatusNoContent, status, response)
+	status, response = p.request("PUT", "/api/vhosts/"+host, "")
+	require.Equal(t, http.StatusCreated, status, response)
+	assert.ErrorContains(t, <-closed, "is deleted")
+
+	c := p.dialHost(host)
+	c.declare("orders", nil)
+	c.publish("", "orders", "in the new host", nil)
+	assert.Equal(t, []string{"in the new host"}, c.bodies("orders"))
 }
 
 // checkDeletedHosts checks that nothing remains of the hosts that the log deletes.

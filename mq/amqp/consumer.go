@@ -39,7 +39,8 @@ type consumer struct {
 }
 
 // reserve returns the number of messages, up to n, that the consumer can accept, and reserves them
-// against the channel-wide limit if one applies.
+// against the channel-wide limit if one applies. If the result is not zero, the caller must call
+// unreserve when its fetch has completed.
 func (cons *consumer) reserve(n int) int {
 	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
@@ -51,6 +52,7 @@ func (cons *consumer) reserve(n int) int {
 		c.stalled = append(c.stalled, cons)
 		return 0
 	case cons.noAck:
+		c.fetches.Add(1)
 		return n
 	}
 	if cons.limit > 0 {
@@ -70,6 +72,7 @@ func (cons *consumer) reserve(n int) int {
 		cons.reserved = n
 		ch.reserved += n
 	}
+	c.fetches.Add(1)
 	return n
 }
 
@@ -79,6 +82,7 @@ func (cons *consumer) unreserve() []*consumer {
 	ch, c := cons.channel, cons.channel.connection
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.fetches.Done()
 	if cons.reserved == 0 {
 		return nil
 	}

@@ -36,9 +36,6 @@
 //     them.
 //   - In a priority queue, an expired message is removed as soon as it reaches the head. RabbitMQ
 //     may keep it longer.
-//   - If a queue is deleted while a consumer is at its prefetch limit, the consumer is cancelled
-//     about 100 ms later. If a client of another server redeclares the queue and consumes from it
-//     in the meantime, the old consumer may continue on the new queue.
 //   - Unbinding another connection's exclusive queue fails even if the binding does not exist.
 //   - x-dead-letter-routing-key removes the CC header. RabbitMQ stops routing by that header, but
 //     may still deliver it.
