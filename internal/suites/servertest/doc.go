@@ -6,8 +6,9 @@
 //
 // TestServer injects crashes, network faults and disk faults. TestFailover limits how long clients
 // wait during one-way partitions and silent connections. TestOperator simulates operator mistakes,
-// and TestMigration cuts the power during an upgrade. Setting QUORUMLAB_SLOW=all runs more seeds,
-// covers both protocols, and applies every kind of corruption to every kind of file.
+// TestHostReplacement replaces a virtual host while a server lags, and TestMigration cuts the power
+// during an upgrade. Setting QUORUMLAB_SLOW=all runs more seeds, covers both protocols, and applies
+// every kind of corruption to every kind of file.
 //
 // The scenarios/planted/server directory contains planted bugs that these tests must detect.
 package servertest

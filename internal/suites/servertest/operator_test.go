@@ -102,6 +102,8 @@ type operator struct {
 	pressure bool
 	// proxied puts a proxy in front of each server's peer port.
 	proxied bool
+	// managed opens each server's HTTP port.
+	managed bool
 
 	mistake string // description of the current mistake
 	ended   bool
@@ -155,6 +157,9 @@ func (o *operator) flags(m *machine) server.Config {
 	}
 	address := fmt.Sprint("s", m.id)
 	c.Ports = []server.Port{server.AMQP.At(address), server.MQTT.At(address)}
+	if o.managed {
+		c.Ports = append(c.Ports, httpProtocol.At(address))
+	}
 	return c
 }
 
