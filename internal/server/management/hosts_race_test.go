@@ -224,6 +224,7 @@ func TestWaitingDeletionSparesNewVhost(t *testing.T) {
 					r.publish()
 				}
 				time.Sleep(time.Minute)
+				synctest.Wait()
 				if createsAgain {
 					r.requireNewHost()
 				} else {
