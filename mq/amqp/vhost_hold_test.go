@@ -167,6 +167,41 @@ func testLateChange(t *testing.T, request func(*client.Channel), commands int, p
 	return wasPaused
 }
 
+// Without publisher confirms, a successful close is the client's only sign that its messages have arrived.
+func TestCloseFailsAfterFencedPublish(t *testing.T) {
+	for _, closed := range []string{"connection", "channel"} {
+		// The pauses range from well before to well after the expiry of the gateway.
+		for pause := 5 * time.Second; pause < 20*time.Second; pause += time.Second {
+			synctest.Test(t, func(t *testing.T) {
+				queue := newQueueWithHost(t)
+				l := &link{Queue: queue}
+				connection := connectTo(t, l, replaced)
+				ch := open(t, connection)
+				_, err := ch.QueueDeclare("q", true, false, false, false, nil)
+				require.NoError(t, err)
+				l.pause()
+				time.AfterFunc(pause, func() { l.setBroken(false) })
+				go func() { // another client keeps the queue's clock running
+					for range 30 {
+						time.Sleep(time.Second)
+						queue.Do(mq.Batch{}, func([]byte, error) {})
+					}
+				}()
+				require.NoError(t, ch.Publish("", "q", false, false, client.Publishing{}))
+				if closed == "channel" {
+					err = ch.Close()
+				} else {
+					err = connection.Close()
+				}
+				time.Sleep(time.Minute)
+				stored, statisticsErr := front.Ask(queue, mq.Statistics{Queue: replaced.Qualify("q")})
+				require.NoError(t, statisticsErr)
+				assert.True(t, err != nil || stored.Ready == 1, "closing the %s succeeded after a pause of %v", closed, pause)
+			})
+		}
+	}
+}
+
 // overtakenFetches delays fetches until resume is closed, and lets other commands pass. That happens to
 // a goroutine that is preempted, or that waits for space in a busy server's outbox.
 type overtakenFetches struct {
