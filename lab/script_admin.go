@@ -111,10 +111,29 @@ func (s *Script) beginRequest(f sim.Fault) {
 	}
 	isCurrent := schedules.Differences(servers, s.sim.currentMembers()) == 0
 	isSettled := s.sim.administrator.RetriesUntil() <= s.Now()
+	members := slices.Clone(s.sim.currentMembers())
+	if pending := s.pendingMembers(); traits.Successor != "" && slices.Contains(pending, servers[0]) {
+		members = pending
+	}
 	s.inject(request, false)() // the request outlasts the fault, which is instantaneous
 	begun := &s.faults[len(s.faults)-1]
 	begun.written = f
+	begun.members = members
 	begun.changesNothing = traits.Members != "" && isCurrent && isSettled
+}
+
+// pendingMembers returns the servers of the membership change that Begin is still retrying, or nil.
+func (s *Script) pendingMembers() []node.ID {
+	for _, f := range slices.Backward(s.faults) {
+		if !schedules.ChangesMembers(f.fault) {
+			continue
+		}
+		if start, _ := f.fault.Window(); s.sim.requests.IsGranted(f.fault) || start+admin.RequestTime <= s.Now() {
+			return nil
+		}
+		return s.sim.requests.MembersOf(f.fault)
+	}
+	return nil
 }
 
 // acceptsServers reports whether the servers exist, and fails the test if not.
@@ -131,7 +150,7 @@ func (s *Script) acceptsServers(method string, servers []node.ID) bool {
 }
 
 // requestRecord returns the evidence for a request that Begin started. A request that did not succeed
-// is excused if another fault may have prevented it, because scripts use Begin for exactly that case.
+// is excused if it succeeds without the other faults, because scripts use Begin for exactly that case.
 func (s *Script) requestRecord(r *Result, h scriptHit) evidence.Fault {
 	record := recordOf(h.Hit)
 	why := r.whyNotGranted(h.Hit)
@@ -142,12 +161,50 @@ func (s *Script) requestRecord(r *Result, h scriptHit) evidence.Fault {
 		return record
 	}
 	record.Hit, record.Machines = 0, nil
-	if hasFailed := why == noChange || why == noTransfer; hasFailed && s.hasFaultDuring(r, h.Fault) {
+	switch hasFailed := why == noChange || why == noTransfer; {
+	case hasFailed && r.Protocol.Promises().whyUnsupported(h.Fault) != "":
+		record.Miss = excludedRequest
+	case hasFailed && s.hasFaultDuring(r, h.Fault) && s.succeedsAlone(h):
 		record.Prevented = 1
-	} else {
+	default:
 		record.Miss = why
 	}
 	return record
+}
+
+const excludedRequest = "The request failed, and the protocol's Guarantees exclude it. If the servers support it, set Guarantees.ChangesMembers " +
+	"for a membership change, or clear Guarantees.NoLeader for a transfer. Otherwise, remove the request or the protocol."
+
+// succeedsAlone reports whether the request h succeeds in a control run that has the same members, but no
+// faults. It is the counterpart of simulateAlone for scripts.
+func (s *Script) succeedsAlone(h scriptHit) bool {
+	control := s.plan.newScript(s.t)
+	control.start(s.plan.withoutChecks(), nil)
+	patience := admin.RequestTime + s.plan.electionTime()
+	completes := func(request sim.Fault) bool {
+		request = faultfield.Edit(request, func(instant *sim.Instant) { *instant = sim.At(control.Now()) })
+		control.inject(request, false)()
+		if failure := control.runUntil(control.Now() + patience); failure != nil || control.hangs {
+			return false
+		}
+		r := control.sim.result()
+		why := r.whyNotGranted(r.injected.hits[len(r.injected.hits)-1])
+		// A change that only cancels a pending change has nothing left to do here.
+		return why == "" || why == sameMembers && r.requests.IsGranted(request)
+	}
+	if failure := control.runUntil(patience); failure != nil || control.hangs {
+		return false
+	}
+	hasChanged := schedules.Differences(h.members, schedules.Servers(s.plan.Servers)) > 0
+	if hasChanged && !completes(sim.Membership{Members: sim.Machines(h.members...)}) {
+		return false
+	}
+	leader := control.sim.world.Leader()
+	others := without(h.members, []node.ID{leader})
+	if !schedules.ChangesMembers(h.Fault) && slices.Contains(h.Machines, leader) && len(others) > 0 {
+		return completes(sim.Transfer{Target: sim.Machine(others[0])}) // a different server won the election
+	}
+	return completes(h.Fault)
 }
 
 // hasFaultDuring reports whether another fault or request was active while a request was retried.

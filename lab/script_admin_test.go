@@ -11,6 +11,7 @@ import (
 
 	"quorumlab/internal/testing/testflags"
 	"quorumlab/node"
+	"quorumlab/rsm"
 	"quorumlab/sim"
 )
 
@@ -132,6 +133,67 @@ func TestPointlessRequestFromBegin(t *testing.T) {
 			s.Begin(request)
 		})
 		assert.Contains(t, strings.Join(strings.Fields(complaint), " "), want)
+	}
+}
+
+// deafToRequests is a server that ignores leadership transfers and membership changes.
+type deafToRequests struct{ node.Handler }
+
+func (d deafToRequests) Status() node.Status { return d.Handler.(node.StatusReporter).Status() }
+
+func (d deafToRequests) Receive(from node.ID, m node.Message) {
+	switch m.(type) {
+	case rsm.TransferLeadership, rsm.ChangeMembership:
+	default:
+		d.Handler.Receive(from, m)
+	}
+}
+
+func TestFaultExcusesOnlyRequestThatSucceedsWithoutIt(t *testing.T) {
+	testflags.OnlySlow(t)
+	deaf := Protocol{Name: "deaf", Guarantees: Guarantees{ChangesMembers: true}}
+	deaf.Server = func(servers []node.ID, machine func() rsm.StateMachine, settings Settings) node.Factory {
+		server := Raft.Server(servers, machine, settings)
+		return func(env node.Env) node.Handler { return deafToRequests{server(env)} }
+	}
+	undeclared := Raft
+	undeclared.Name, undeclared.Guarantees = "undeclared", Guarantees{}
+	transfer, change := sim.Transfer{Target: sim.Follower}, sim.Membership{Members: "S1+S2"}
+	blocking := sim.Filter{Types: "TransferLeadership+ChangeMembership", Drop: 1}
+	harmless := sim.SlowNetwork{Target: sim.All, Latency: sim.Constant(2 * time.Millisecond)}
+	crash := sim.Crash{Target: sim.All}
+	for _, c := range []struct {
+		protocol Protocol
+		members  []node.ID // of an earlier membership change
+		faults   sim.Schedule
+		want     string
+	}{
+		{Raft, nil, sim.Schedule{blocking, transfer}, ""},
+		{Paxos, nil, sim.Schedule{blocking, change}, ""},
+		{Raft, []node.ID{1, 2, 4}, sim.Schedule{crash, sim.Transfer{Target: "S4"}}, ""},
+		{Raft, nil, sim.Schedule{crash, sim.Membership{Members: "S1+S2+S4"}, sim.Transfer{Target: "S4"}}, ""},
+		{Raft, nil, sim.Schedule{harmless, sim.Transfer{Target: "S4"}}, "did not become the leader"},
+		{deaf, nil, sim.Schedule{harmless, transfer}, "did not become the leader"},
+		{deaf, nil, sim.Schedule{harmless, change}, "membership did not change"},
+		{deaf, nil, sim.Schedule{change, crash}, "membership did not change"},
+		{undeclared, nil, sim.Schedule{change}, ""},
+		{undeclared, nil, sim.Schedule{crash, change}, "Guarantees exclude"},
+	} {
+		scenario := Scenario{Protocols: []Protocol{c.protocol}, Spares: oneIf(c.protocol.Name == Raft.Name)}
+		_, complaint := playScript(scenario, func(s *Script) {
+			s.Put("x", "1")
+			if c.members != nil {
+				s.ChangeMembership(c.members...)
+			}
+			for _, f := range c.faults {
+				s.Begin(f)
+			}
+			s.Wait(3 * time.Second)
+			s.Heal()
+		})
+		about := fmt.Sprint(c.protocol.Name, c.faults)
+		assert.Equal(t, c.want == "", complaint == "", "%s: %s", about, complaint)
+		assert.Contains(t, strings.Join(strings.Fields(complaint), " "), c.want, about)
 	}
 }
 
