@@ -154,7 +154,8 @@ func differsWithout(r *Result, faults ...sim.Fault) bool {
 // faults.
 func simulateRequestsAlone(r *Result) {
 	needsNoEvidence := len(r.plan.dueFaults) == 0 && !r.plan.fixedAreDue
-	if r.Verdict != linearizability.VerdictOK || needsNoEvidence {
+	mayPass := r.Verdict == linearizability.VerdictOK || r.Violation != "" && r.plan.wanted != ""
+	if !mayPass || needsNoEvidence {
 		return
 	}
 	r = cmp.Or(r.recovery, r) // the evidence comes from the recovery run, if there is one

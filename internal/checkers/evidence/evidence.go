@@ -104,6 +104,9 @@ type Fault struct {
 	// another fault, which may be what the user intended.
 	Prevented  int `json:"prevented,omitempty"`
 	Impossible int `json:"impossible,omitempty"`
+	// CutShort reports whether a violation stopped a run while the fault could still take effect. It is
+	// set only in a test that wants a violation.
+	CutShort bool `json:"cutShort,omitempty"`
 	// Experiment is the outcome of repeating runs without the fault, or nil if none was repeated.
 	Experiment *Experiment `json:"experiment,omitempty"`
 	// Miss explains why the fault had no effect, and suggests a fix.
@@ -190,6 +193,7 @@ func (e *Evidence) AddFault(f Fault) {
 	sum.Hit += f.Hit
 	sum.Experiment = sum.Experiment.plus(f.Experiment)
 	sum.Prevented += f.Prevented
+	sum.CutShort = sum.CutShort || f.CutShort
 	sum.Miss = max(sum.Miss, f.Miss) // keep either message; using max makes the choice independent of the merge order
 	sum.Impossible += f.Impossible
 	sum.Machines = addCounts(sum.Machines, f.Machines)
