@@ -54,9 +54,17 @@ func TestRerunBySubtestNameRunsTheSeed(t *testing.T) {
 		{"one seed", "raft/a_name/495", "", "the seed ran"},
 		{"violation", "raft/scenario/495", "", "failed instead: a harmless seed"},
 		{"script", "raft/495", "", "the seed ran"},
+		{"script", "/495", "", "the seed ran"},
+		{"schedule", "//495", "", "the seed ran"},
+		{"schedule", "//494", "", ""},
+		{"swarm", "//495", "-test.short", "the seed ran"},
+		{"swarm", "//494", "", ""},
 		{"script with seeds", "raft/495", "", "the seed ran"},
 	} {
 		child := subprocess.Test{Name: t.Name() + "/" + c.subtest, Input: c.kind, Flags: strings.Fields("-shrink=false " + c.flag)}
+		if strings.HasPrefix(c.subtest, "/") { // an empty level must not be anchored
+			child.Flags = append(child.Flags, "-test.run="+child.Name)
+		}
 		output, err := child.Run(t)
 		about := fmt.Sprint(c, output)
 		assert.Equal(t, c.want != "", err != nil, about)

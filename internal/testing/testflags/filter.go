@@ -74,8 +74,8 @@ func (f Filter) Mentions(parent, subtest string) bool {
 
 // NamedSeeds returns the seeds whose subtests -run spells out, as when an editor reruns a failure. The
 // name of such a subtest consists of the test's name, any protocol, the group unless it is empty, and the
-// seed. A pattern that leaves a level empty, such as Test///8, names no seed, because it only narrows down
-// the seeds of many tests.
+// seed. A pattern that leaves a level empty must also spell out the top-level test, because a pattern such
+// as Test///8 only narrows down the seeds of many tests.
 func (f Filter) NamedSeeds(test, group string) (seeds []uint64) {
 	above := strings.Split(test, "/")
 	var below []string
@@ -85,10 +85,11 @@ func (f Filter) NamedSeeds(test, group string) (seeds []uint64) {
 	depth := len(above) + 1 + len(below)
 	for _, a := range f.run {
 		hasEmptyLevel := slices.ContainsFunc(a, func(level *regexp.Regexp) bool { return level.String() == "" })
-		if len(a) <= depth || hasEmptyLevel || !a.matches(above) || !a[len(above)+1:].matches(below) {
+		isVague := hasEmptyLevel && !slices.Contains(a.names(0), above[0])
+		if len(a) <= depth || isVague || !a.matches(above) || !a[len(above)+1:].matches(below) {
 			continue
 		}
-		for name := range strings.SplitSeq(quoting.Replace(a.source(depth)), "|") {
+		for _, name := range a.names(depth) {
 			if seed, err := strconv.ParseUint(name, 10, 64); err == nil {
 				seeds = append(seeds, seed)
 			}
@@ -122,6 +123,11 @@ func (a alternative) source(level int) string {
 		return ""
 	}
 	return a[level].String()
+}
+
+// names returns the "|"-separated names at the given subtest depth, without anchors or quotes.
+func (a alternative) names(level int) []string {
+	return strings.Split(quoting.Replace(a.source(level)), "|")
 }
 
 // parsePattern splits a pattern into alternatives at "|", and each alternative into levels at "/".

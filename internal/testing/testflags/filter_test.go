@@ -98,11 +98,18 @@ func TestNamedSeeds(t *testing.T) {
 		"TestB/raft/my_swarm/495":                         nil,
 		"TestA/raft/more/495":                             nil,
 		"TestA/raft/my_swarm/[89]":                        nil,
-		"TestA///495":                                     nil,
+		"TestA///495":                                     {495},
+		"^TestA$/raft//^495$":                             {495},
+		"(TestB|TestA)//swarm/495":                        {495},
+		"TestA///[89]":                                    nil,
+		"Test///495":                                      nil,
+		"///495":                                          nil,
 		"TestA/raft/495":                                  nil,
 		"":                                                nil,
 	} {
 		assert.Equal(t, want, newFilter(pattern, "").NamedSeeds("TestA", "my swarm"), pattern)
 	}
 	assert.Equal(t, []uint64{7}, newFilter("TestA/sub/raft/7", "").NamedSeeds("TestA/sub", ""))
+	assert.Equal(t, []uint64{3}, newFilter("TestA//3", "").NamedSeeds("TestA", ""))
+	assert.Empty(t, newFilter("TestA//3", "").NamedSeeds("TestAB", ""))
 }
