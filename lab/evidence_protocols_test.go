@@ -196,11 +196,26 @@ func unequalTests() map[string]unequalTest {
 			[]string{"paxos: no verdict", "add one corresponding fault", `such as "replicate"`},
 			[]entry{listing(run, dropping("AppendEntries"), dropping("Accept")), listing(run, dropping("replicate"))}}
 		tests["two faults against one in a "+name] = unequalTest{run, withSchedule(dropping("AppendEntries"), dropping("AppendEntriesReply"), dropping("Accept")),
-			[]string{"paxos: no verdict", "add one corresponding fault"},
-			[]entry{listing(run, dropping("AppendEntries"), dropping("AppendEntriesReply"), dropping("Accept"), dropping("Accepted"))}}
+			[]string{"paxos: no verdict", "fewer corresponding faults", `join their types with "+"`},
+			[]entry{
+				listing(run, dropping("AppendEntries"), dropping("AppendEntriesReply"), dropping("Accept"), dropping("Accepted")),
+				listing(run, dropping("AppendEntries+AppendEntriesReply"), dropping("Accept")),
+			}}
+		expiry := func(timer string) sim.Fault {
+			return sim.Expiry{Instant: sim.At(second), Target: sim.Follower, Timer: timer}
+		}
+		tests["another kind as counterpart in a "+name] = unequalTest{run, withSchedule(dropping("AppendEntries"), expiry("leader timer")),
+			[]string{"raft: no verdict", "paxos: no verdict", "same kind and with the same time span"},
+			[]entry{listing(run, dropping("AppendEntries"), dropping("Accept"), expiry("election timer"), expiry("leader timer"))}}
+		longer := sim.Filter{Span: seconds(1, 2), Types: "Accept", Drop: 0.5}
+		tests["another span as counterpart in a "+name] = unequalTest{run, withSchedule(dropping("AppendEntries"), longer),
+			[]string{"raft: no verdict", "paxos: no verdict", "same kind and with the same time span"}, nil}
 		tests["shared fault as counterpart in a "+name] = unequalTest{run, withSchedule(dropping("AppendEntries"), dropping("AppendEntriesReply+Accepted")),
-			[]string{"paxos: no verdict", "add one corresponding fault"},
-			[]entry{listing(run, dropping("AppendEntries"), dropping("AppendEntriesReply+Accepted"), dropping("Accept"))}}
+			[]string{"paxos: no verdict", "does not correspond to it, because it can also affect raft", "in a separate scenario"},
+			[]entry{
+				listing(run, dropping("AppendEntries"), dropping("AppendEntriesReply+Accepted"), dropping("Accept")),
+				listing(onlyRaft(run), dropping("AppendEntries"), dropping("AppendEntriesReply")),
+			}}
 		tests["one protocol's purpose in a "+name] = unequalTest{run, on(withSchedule(dropping("replicate")), lab.Raft, lab.Backup),
 			[]string{"backup: no verdict", "in a separate scenario"}, []entry{onlyRaft(run)}}
 	}
@@ -346,4 +361,25 @@ func TestScriptsSelectTextbookMessagesByPurpose(t *testing.T) {
 		cluster.Restart(follower)
 		cluster.WaitForMessage("catch-up", follower)
 	})
+}
+
+// Each protocol reaches the faults at a different time, which must not prevent them from corresponding.
+func TestFaultsThatScriptBeginsTogetherCorrespond(t *testing.T) {
+	testflags.OnlySlow(t)
+	script := func(between time.Duration) func(*testing.T) {
+		return func(t *testing.T) {
+			lab.Scenario{Seeds: 3}.RunScript(t, func(_ *testing.T, cluster *lab.Script) {
+				cluster.Put("x", "1")
+				cluster.Begin(sim.Filter{Types: "AppendEntries", Drop: 1})
+				cluster.Wait(between)
+				cluster.Begin(sim.Filter{Types: "Accept", Drop: 1})
+				cluster.TryPut("x", "2")
+				cluster.Heal()
+			})
+		}
+	}
+	outputs, passed := verdictsOf(t, map[string]func(*testing.T){"together": script(0), "apart": script(second)})
+	for name, output := range outputs {
+		assert.Equal(t, name == "together", passed[name], "%s: %s", name, output)
+	}
 }

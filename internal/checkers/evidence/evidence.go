@@ -120,6 +120,9 @@ type Fault struct {
 	// Specific reports whether the fault targets something that only some protocols have, such as a
 	// particular message type.
 	Specific bool `json:"specific,omitempty"`
+	// KindAndSpan identifies the kind and time span of a listed, protocol-specific fault. Within the evidence
+	// of one protocol, faults can correspond only if their values are equal.
+	KindAndSpan string `json:"kindAndSpan,omitempty"`
 	// UnknownTypes counts, for each message type that the fault targets, how often the servers did
 	// not recognise that type.
 	UnknownTypes map[string]int `json:"unknownTypes,omitempty"`
@@ -199,6 +202,7 @@ func (e *Evidence) AddFault(f Fault) {
 	sum.Machines = addCounts(sum.Machines, f.Machines)
 	sum.UnknownTypes = addCounts(sum.UnknownTypes, f.UnknownTypes)
 	sum.Specific = sum.Specific || f.Specific
+	sum.KindAndSpan = max(sum.KindAndSpan, f.KindAndSpan) // in a script, the span varies between seeds
 	if f.Why > sum.Why {
 		sum.Obstacle = f.Obstacle
 		sum.Why = f.Why
