@@ -29,16 +29,22 @@ func TestOnlyPromptReadsAreIgnored(t *testing.T) {
 func TestGapIsDoubtfulOnlyIfRequestsAreSlowAndSparse(t *testing.T) {
 	gap := Span{1300 * ms, 1600 * ms}
 	doubtful := func(operations ...workload.Operation) time.Duration {
-		return runOf(nil, operations...).dueToSlowResponses(gap, 30*ms)
+		return runOf(nil, operations...).dueToSlowResponses(gap, 30*ms, DefaultOutage)
 	}
 	assert.Equal(t, gap.Length(), doubtful(succeeded(1, 1000, 1300), succeeded(1, 1300, 1600), succeeded(1, 1600, 1608)), "the earlier request is slow")
 	assert.Equal(t, gap.Length(), doubtful(succeeded(1, 1300, 1600), succeeded(1, 1600, 1900)), "the later request is slow")
 	assert.Zero(t, doubtful(succeeded(1, 1300, 1600), succeeded(1, 1600, 1608)), "an outage between prompt responses")
 
-	var busy []workload.Operation
-	for called := 900 * ms; called < gap.Start; called += 10 * ms {
-		busy = append(busy, succeeded(2, called/ms, called/ms+8))
+	// Responses take 10 ms before the gap and 300 ms after it, because of either a backlog or a slow network.
+	slowingDown := func(interval time.Duration) (all []workload.Operation) {
+		for called := 900 * ms; called+10*ms <= gap.Start; called += interval {
+			all = append(all, succeeded(2, called/ms, called/ms+10))
+		}
+		for called := gap.Start - 10*ms + interval; called < gap.Start; called += interval {
+			all = append(all, succeeded(2, called/ms, 1601))
+		}
+		return append(all, succeeded(1, 1300, 1600), succeeded(1, 1600, 1900))
 	}
-	busy = append(busy, succeeded(1, 1300, 1600), succeeded(1, 1600, 1900))
-	assert.Equal(t, 10*ms, doubtful(busy...), "an outage that leaves a backlog")
+	assert.Equal(t, gap.Length(), doubtful(slowingDown(10*ms)...), "no request was in flight")
+	assert.InDelta(t, 30*ms, doubtful(slowingDown(ms)...), float64(time.Microsecond), "the requests in flight were all held up")
 }

@@ -65,6 +65,19 @@ func TestSlowNetworkIsNoOutage(t *testing.T) {
 	}
 }
 
+// Unless enough requests are in flight, the start of the fault causes one gap, which is a large part of a short span.
+func TestStartOfSlowNetworkIsNoOutage(t *testing.T) {
+	testflags.OnlySlow(t)
+	const highest = 1500
+	for _, rate := range []int{50, 100, 300, 600, highest} {
+		t.Run(fmt.Sprint(rate), func(t *testing.T) {
+			s := builtIn("steady").with("servers=3 rate=%d measure-during=faults", rate).lasting(3).
+				with("faults=%s", fault("slow-network,target=all,latency=40ms", 1, 3))
+			studyAvailability(t, s).isAvailableOrWithheld(100, 100, rate == highest)
+		})
+	}
+}
+
 func TestAdviceOnSlowResponsesCanBeFollowed(t *testing.T) {
 	testflags.OnlySlow(t)
 	slow := builtIn("steady").withConstantDelays().withFault("slow-network,target=all,latency=40ms")
