@@ -128,6 +128,7 @@ func TestDisagreementIsReportedAsLogConflict(t *testing.T) {
 
 func TestTimelineAnnouncesRestoredLinks(t *testing.T) {
 	s := Scenario{Protocols: forgetfulProtocols()[:1], WantViolation: ReplicasAgree}
+	s.AllowNoEvidence = true // the timeline must announce even a partition that affects no message
 	runs := s.RunScript(t, func(t *testing.T, c *Script) {
 		c.Put("x", "old")
 		c.Cut("S1")

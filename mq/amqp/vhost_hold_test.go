@@ -1,7 +1,10 @@
 package amqp_test
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"net"
 	"runtime"
 	"slices"
 	"sync"
@@ -305,6 +308,29 @@ func (q *fullOutbox) Do(c mq.Command, done func([]byte, error)) {
 	}
 }
 
+// bufferedConn accepts writes after the server has closed the pipe, as a socket's send buffer does. The client
+// would otherwise report the failure of its close-ok instead of the server's reason.
+type bufferedConn struct{ net.Conn }
+
+func (c bufferedConn) Write(data []byte) (int, error) {
+	n, err := c.Conn.Write(data)
+	if errors.Is(err, io.ErrClosedPipe) {
+		return len(data), nil
+	}
+	return n, err
+}
+
+func connectBuffered(t *testing.T, q amqp.Queue, host vhost.Host) *client.Connection {
+	dial := listen(t, q)
+	connection, err := dialHost(func() (net.Conn, error) {
+		pipe, err := dial()
+		return bufferedConn{pipe}, err
+	}, host)
+	require.NoError(t, err)
+	t.Cleanup(func() { connection.Close() })
+	return connection
+}
+
 // A server without a majority must tell its clients to reconnect, although it cannot release their
 // holds or cancel their consumers.
 func TestServerWithoutMajorityReportsWhyItCloses(t *testing.T) {
@@ -312,7 +338,7 @@ func TestServerWithoutMajorityReportsWhyItCloses(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			q := &fullOutbox{Queue: newQueueWithHost(t), drained: make(chan struct{})}
 			defer close(q.drained)
-			idle, consumer := connectTo(t, q, host), connectTo(t, q, host)
+			idle, consumer := connectBuffered(t, q, host), connectBuffered(t, q, host)
 			ch := open(t, consumer)
 			declare(t, ch, "q", nil)
 			_, err := ch.Consume("q", "", false, false, false, false, nil)

@@ -195,7 +195,6 @@ func TestTimelineShowsAcceptanceThatLearnedValueHides(t *testing.T) {
 		c.Begin(sim.Filter{From: sim.Machine(learner), Types: "Prepare+Promise+Reject+Chosen", Drop: 1})
 		c.Begin(sim.Filter{To: sim.Machine(learner), Types: "Heartbeat", Drop: 1})
 		c.Begin(sim.Filter{From: sim.Machine(leader), To: sim.Machine(followers[1]), Types: "Accepted", Drop: 1})
-		c.Begin(sim.Filter{From: sim.Machine(followers[1]), To: sim.Machine(leader), Types: "Accepted", Drop: 1})
 		for _, id := range []node.ID{leader, followers[1]} {
 			c.Crash(sim.Machine(id))
 			c.Restart(sim.Machine(id))
