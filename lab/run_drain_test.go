@@ -279,8 +279,11 @@ func TestPoisonThatAwaitsSpaceIsARisk(t *testing.T) {
 func TestDeliveryInFlightIsNotLost(t *testing.T) {
 	consumer := slowly("jobs", 300*time.Millisecond)
 	s := cutShort(Queues{"jobs": {Contract: mq.AtMostOnce}}.Scenario(Producer{Queue: "jobs", Rate: 40}, consumer, consumer))
-	s.Schedule = sim.Schedule{sim.Pause{Span: sim.Between(100*time.Millisecond, 0), Target: "C2"}}
-	s.Clients[0].Rate = 100
+	s.Schedule = sim.Schedule{sim.Pause{Span: sim.Between(900*time.Millisecond, 0), Target: "C2"}} // while it awaits a message
+	s.Clients[0] = Load{}
+	for i := range 100 {
+		s.Clients[0].Calls = append(s.Clients[0].Calls, Call{At: time.Second + time.Duration(i)*9*time.Millisecond, Number: i + 1})
+	}
 	m := Run(s, Raft, 1).Messages
 	require.Positive(t, m.Left)
 	assert.Zero(t, m.Lost)
